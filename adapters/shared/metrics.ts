@@ -33,7 +33,7 @@ export interface MetricsReader extends ReadableMetrics {
 }
 
 interface Snapshot extends MetricsSnapshot {
-  /** How many series were refused because there were `seriesMax` already. */
+  /** How many series were refused because there was no room. */
   readonly seriesDropped: number;
 }
 
@@ -41,10 +41,12 @@ interface Snapshot extends MetricsSnapshot {
 const intervalMillis: Millis = 10_000;
 
 /**
- * Most combinations of a name with labels. Clients may be able to choose the value of a label, and
- * must not fill the memory with that.
+ * Most counters and samples, each a name with labels. Clients may be able to choose the value of a
+ * label, and must not fill the memory with that.
  */
 const seriesMax = 10_000;
+/** Gauges count alone, so that a client's labels displace none. Those of services can be 60,000. */
+const gaugesMax = 65_536;
 /** From this number on, unused series are looked for, at most once per interval. */
 const seriesCrowded = seriesMax / 2;
 /** A series that clients name may be removed if it was not used for this long. */
@@ -218,7 +220,7 @@ class MemoryMetrics implements MetricsReader {
   #attach<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
     // Only Prometheus shows a series that has been silent.
     if (this.#size >= seriesCrowded || !this.#showsPrometheus) this.#sweep();
-    if (this.#size >= seriesMax) {
+    if (this.#isFull(table)) {
       this.#seriesDropped++;
       return series;
     }
@@ -232,14 +234,18 @@ class MemoryMetrics implements MetricsReader {
     const known = table.get(series.key);
     if (known !== undefined) return known;
     if (this.#size >= seriesCrowded) this.#sweep();
-    if (this.#size >= seriesMax) return series;
+    if (this.#isFull(table)) return series;
     series.attached = true;
     table.set(series.key, series);
     return series;
   }
 
+  #isFull(table: ReadonlyMap<string, unknown>): boolean {
+    return table === this.#gauges ? table.size >= gaugesMax : this.#size >= seriesMax;
+  }
+
   get #size(): number {
-    return this.#counters.size + this.#samples.size + this.#gauges.size;
+    return this.#counters.size + this.#samples.size;
   }
 
   #sweep(): void {

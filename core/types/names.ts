@@ -36,6 +36,11 @@ export function sameName(left: string, right: string): boolean {
   return left === right || foldCase(left) === foldCase(right);
 }
 
+/** Of two equal names, the one that lists show. In ASCII, lower case wins. */
+export function listedSpelling(left: string, right: string): string {
+  return left > right ? left : right;
+}
+
 /** A map in which equal names are one key. Iteration gives each key as it was last set. */
 export class NameMap<Value> implements ReadonlyMap<string, Value> {
   readonly #values = new Map<string, Value>();

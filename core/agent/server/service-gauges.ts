@@ -1,11 +1,13 @@
 /** The leader's gauges of the health of services. They are counted in turns, not by each write. */
 import type { Catalog } from "../../catalog/catalog.ts";
+import { chooseFairly } from "../../catalog/health/fair-share.ts";
+import type { ServicesByState } from "../../catalog/health/health.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
 import { inTurns } from "../../time/turns.ts";
-import type { Steps } from "../../types/steps.ts";
+import { type Steps, visitAll } from "../../types/steps.ts";
 
-/** The worst services get series of their own. `health.services` counts all. */
-const namedServicesMax = 1000;
+/** For {@link chooseFairly}, in each of three groups of states. `health.services` counts all. */
+const slotsPerGroup = 1000;
 const nameLengthMax = 256;
 const callsBetweenCounts = 10;
 
@@ -25,12 +27,13 @@ export function createServiceGaugeEmitter(clock: Clock, metrics: Metrics, catalo
       series.set(key, gauge);
       gauge.set(value);
     }
-    let named = 0;
-    for (const [state, services] of isLeader ? Object.entries(yield* catalog.rateServices(clock.wall())) : []) {
+    const rated = isLeader ? yield* catalog.rateServices(clock.wall()) : undefined;
+    const named = rated && (yield* chooseNamed(rated));
+    for (const [state, services] of Object.entries(rated ?? {})) {
       const status = labelOf[state] ?? state;
       set(state, metrics.gauge("health.services", { status }), services.length);
       for (const [name, counts] of services) {
-        if (name.length > nameLengthMax || ++named > namedServicesMax) continue;
+        if (!named?.has(name)) continue;
         // In Kubernetes, Prometheus gives every target a label `service` of its own.
         set(`service ${state} ${name}`, metrics.gauge("health.service_status", { service_name: name, status }), 1);
         for (const [own, sum] of Object.entries(counts)) {
@@ -50,4 +53,15 @@ export function createServiceGaugeEmitter(clock: Clock, metrics: Metrics, catalo
     isCounting = true;
     void inTurns(clock, count(isLeader));
   };
+}
+
+/** The services with series of their own. Each state with an alert has its own slots. */
+function* chooseNamed({ down, degraded, ...others }: ServicesByState): Steps<ReadonlySet<string>> {
+  const named = new Set<string>();
+  for (const group of [[down], [degraded], Object.values(others)]) {
+    const names: string[] = [];
+    for (const services of group) yield* visitAll(services, ([name]) => name.length <= nameLengthMax && names.push(name));
+    for (const name of yield* chooseFairly(names, slotsPerGroup)) named.add(name);
+  }
+  return named;
 }

@@ -2,6 +2,7 @@
  * The links between gateways and services. They are derived from config entries when they are read,
  * so a wildcard costs a registration nothing.
  */
+import { listedSpelling, NameMap } from "../../types/names.ts";
 import { protocolOf } from "../../connect/discovery-chain.ts";
 import {
   type GatewayKind,
@@ -107,14 +108,14 @@ function* linkRecords(
 function* expanded(tables: Tables, wildcards: readonly GatewayServiceLink[]): Steps<readonly GatewayServiceLink[]> {
   const kind = wildcards[0]?.GatewayKind;
   if (kind === undefined) return [];
-  const names = new Set<string>();
+  const names = new NameMap<true>();
   for (const [at, row] of tables.services.rows().entries()) {
     if (at % rowsBetweenPauses === 0) yield;
-    if (matchesWildcard(tables, row, kind)) names.add(row.service);
+    if (matchesWildcard(tables, row, kind)) names.set(listedSpelling(names.spellingOf(row.service), row.service), true);
   }
   const links: GatewayServiceLink[] = [];
   const find = entryFinder(tables);
-  for (const Name of names) {
+  for (const Name of names.keys()) {
     const protocol = protocolOf(find, Name);
     for (const link of wildcards)
       if ((link.Protocol ?? protocol) === protocol) links.push({ ...link, Service: { Name }, FromWildcard: true });

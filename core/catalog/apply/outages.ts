@@ -4,6 +4,8 @@
  * No other record depends on one, so servers that do not know outages can stay in the cluster.
  */
 import type { LogIndex, Millis } from "../../types/ids.ts";
+import { finish } from "../../types/steps.ts";
+import { chooseFairly } from "../health/fair-share.ts";
 import { checkState, instanceState } from "../health/health.ts";
 import type { DeregisterCommand } from "../model/commands.ts";
 import { serfHealth } from "../model/check-ids.ts";
@@ -12,8 +14,10 @@ import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
-/** Beyond this, the outage that was recorded first is forgotten. */
-const outagesMax = 1000;
+/** Beyond this, the oldest are forgotten. Many go at once, because choosing them takes time. */
+const [outagesMax, forgottenAtOnce] = [1000, 100];
+/** For {@link chooseFairly}, whose choice is never forgotten. */
+const protectedSlots = 400;
 const nameLengthMax = 256;
 /** While a service has more instances than this, a later removal decides about its outage. */
 const instancesComparedMax = 16;
@@ -37,7 +41,12 @@ export function updateOutageOnRemoval(tables: Tables, index: LogIndex, instance:
   tables.outages.put({ service, since: Math.floor(since), modifyIndex: index });
   tables.bump(topics.outages, index);
   if (tables.outages.size <= outagesMax) return;
-  endOutage(tables, index, tables.outages.rows().reduce((a, b) => (b.modifyIndex < a.modifyIndex ? b : a)).service);
+  const names = tables.outages
+    .rows()
+    .toSorted((a, b) => a.modifyIndex - b.modifyIndex)
+    .map((row) => row.service);
+  const kept = finish(chooseFairly(names.toReversed(), protectedSlots));
+  for (const name of names.filter((one) => !kept.has(one)).slice(0, forgottenAtOnce)) endOutage(tables, index, name);
 }
 
 function hasFailed(tables: Tables, instance: ServiceRecord, { cause }: Removal): boolean {

@@ -3,6 +3,7 @@
  * leader's gauges. It takes the JSON of the HTTP API, so that the first two also work with Consul.
  */
 import { parseDuration } from "../../go/duration.ts";
+import { foldCase, listedSpelling, sameName } from "../../types/names.ts";
 import { type Steps, visitAll } from "../../types/steps.ts";
 
 /** The state of a check, and of the instance or node that it belongs to. */
@@ -111,26 +112,27 @@ export function* rateInstances<Service extends NodeService, Check extends NodeCh
   const checksById = new Map<string, Check[]>();
   yield* visitAll(
     node.Checks ?? [],
-    (check) => checksById.get(check.ServiceID)?.push(check) ?? checksById.set(check.ServiceID, [check]),
+    (check) => checksById.get(foldCase(check.ServiceID))?.push(check) ?? checksById.set(foldCase(check.ServiceID), [check]),
   );
   const byId = new Map<string, RatedInstance<Service, Check>>();
-  const onlyIdByName = new Map<string | undefined, string>();
+  const onlyIdByName = new Map<string, string>();
   const proxies: RatedInstance<Service, Check>[] = [];
   yield* visitAll(node.Services ?? [], (record) => {
-    const checks = [...(checksById.get("") ?? []), ...(checksById.get(record.ID) ?? [])];
+    const [id, name] = [foldCase(record.ID), foldCase(record.Service)];
+    const checks = [...(checksById.get("") ?? []), ...(checksById.get(id) ?? [])];
     const health = instanceState(checks.map((check) => checkState(check, check.waited)));
     const instance = { record, health, ownHealth: health, checks, sidecars: [] };
     if (record.Kind === "connect-proxy") return void proxies.push(instance);
-    byId.set(record.ID, instance);
-    onlyIdByName.set(record.Service, onlyIdByName.has(record.Service) ? "" : record.ID);
+    byId.set(id, instance);
+    onlyIdByName.set(name, onlyIdByName.has(name) ? "" : id);
   });
   const instances = [...byId.values()];
   yield* visitAll(proxies, (proxy) => {
-    const { DestinationServiceName: name, DestinationServiceID: id } = proxy.record.Proxy ?? {};
-    const served = byId.get(id || onlyIdByName.get(name) || "");
-    if (served === undefined || served.record.Service !== name) return void instances.push(proxy);
+    const { DestinationServiceName: name = "", DestinationServiceID: id } = proxy.record.Proxy ?? {};
+    const served = byId.get(id ? foldCase(id) : (onlyIdByName.get(foldCase(name)) ?? ""));
+    if (served === undefined || !sameName(served.record.Service, name)) return void instances.push(proxy);
     served.sidecars.push(proxy);
-    for (const check of checksById.get(proxy.record.ID) ?? []) served.checks.push(check);
+    for (const check of checksById.get(foldCase(proxy.record.ID)) ?? []) served.checks.push(check);
     // The maintenance of a sidecar must not hide a failure of the service. A sidecar's alias check
     // fails for as long as the service is starting.
     if (served.ownHealth === "maint" || served.ownHealth === "starting") return;
@@ -147,17 +149,19 @@ export type ServicesByState = Record<ServiceState, (readonly [name: string, inst
 /** Returns the states worst first. `outages` are the names of /v1/health/outages. */
 export function* rateServices(nodes: Iterable<NodeContents>, outages: readonly string[]): Steps<ServicesByState> {
   const none = (): InstanceCounts => ({ crit: 0, warn: 0, starting: 0, maint: 0, ok: 0 });
-  const byName = new Map(outages.map((name) => [name, none()]));
+  const byName = new Map(outages.map((name): [string, [string, InstanceCounts]] => [foldCase(name), [name, none()]]));
   for (const node of nodes) {
     yield* visitAll(yield* rateInstances(node), ({ record, health }) => {
-      const counts = byName.get(record.Service) ?? none();
-      counts[health]++;
-      byName.set(record.Service, counts);
+      const key = foldCase(record.Service);
+      const one = byName.get(key) ?? [record.Service, none()];
+      one[0] = listedSpelling(one[0], record.Service);
+      one[1][health]++;
+      byName.set(key, one);
     });
     yield;
   }
   const services: ServicesByState = { down: [], degraded: [], warn: [], starting: [], maint: [], ok: [] };
-  const withOutage = new Set(outages);
-  yield* visitAll(byName, (one) => services[serviceState((state) => one[1][state], withOutage.has(one[0]))].push(one));
+  const withOutage = new Set(outages.map(foldCase));
+  yield* visitAll(byName, ([key, one]) => services[serviceState((state) => one[1][state], withOutage.has(key))].push(one));
   return services;
 }

@@ -1,6 +1,7 @@
 /** Reads of nodes, of services by node or name, and of checks. */
 import { filterBudget } from "../../types/budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
+import { foldCase, listedSpelling } from "../../types/names.ts";
 import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
 import { type QueryResults, nonZeroIndex, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
@@ -84,17 +85,17 @@ function* allServices(tables: Tables, resultFilter?: ResultFilter): Steps<QueryR
 /** Reads only the instances of those names that have changed since the last reader. */
 function* summarizedNames(tables: Tables): Steps<readonly ServiceNameRow[]> {
   const names = tables.serviceNames.rows();
+  let isSorted = true;
   for (const name of names) {
-    if (name.summary !== undefined) continue;
-    // The index ignores case, so this finds the instances of all spellings.
-    for (const summary of yield* summaries(tables.services.by("name", caseInsensitiveKey(name.service))))
-      (tables.serviceNames.get(summary.item.service) as ServiceNameRow).summary = {
-        ...summary,
-        item: markMemoizable(summary.item),
-      };
-    yield;
+    if (name.summary === undefined) {
+      const [summary] = (yield* summaries(tables.services.by("name", caseInsensitiveKey(name.service)))) as [ServiceTagsSummary];
+      name.summary = { ...summary, item: markMemoizable(summary.item) };
+      yield;
+    }
+    isSorted &&= name.summary.item.service === name.service;
   }
-  return names;
+  const spellingOf = ({ summary }: ServiceNameRow) => (summary as ServiceTagsSummary).item.service;
+  return isSorted ? names : yield* sortInSteps([...names], (left, right) => compareAsUtf8(spellingOf(left), spellingOf(right)));
 }
 
 function* selectedServices(
@@ -121,15 +122,17 @@ function* selectedServices(
 }
 
 function* summaries(instances: readonly ServiceRecord[]): Steps<readonly ServiceTagsSummary[]> {
-  const byName = new Map<string, { readonly tags: Set<string>; modifyIndex: number }>();
+  const byName = new Map<string, { service: string; readonly tags: Set<string>; modifyIndex: number }>();
   yield* visitAll(instances, ({ service, tags, modifyIndex }) => {
-    const seen = byName.get(service) ?? { tags: new Set(), modifyIndex };
-    byName.set(service, seen);
+    const key = foldCase(service);
+    const seen = byName.get(key) ?? { service, tags: new Set(), modifyIndex };
+    byName.set(key, seen);
+    seen.service = listedSpelling(seen.service, service);
     seen.modifyIndex = Math.max(seen.modifyIndex, modifyIndex);
     for (const tag of tags) seen.tags.add(tag);
   });
   const all: ServiceTagsSummary[] = [];
-  for (const [service, { tags, modifyIndex }] of byName) {
+  for (const { service, tags, modifyIndex } of byName.values()) {
     const item = { service, tags: yield* sortInSteps([...tags], compareAsUtf8) };
     if (all.push({ item, modifyIndex }) % rowsBetweenPauses === 0) yield;
   }

@@ -1,10 +1,11 @@
 /**
- * The names of all services, as they are spelled, each with the number of its instances. The list
- * of services is read from here, so its cost depends on the services that have changed, and not on
- * the number of instances in the catalog.
+ * The names of all services, with their case folded, each with the number of its instances. The
+ * list of services is read from here, so its cost depends on the services that have changed, and
+ * not on the number of instances in the catalog.
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { foldCase } from "../../types/names.ts";
 import type { ResultItemOf } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 
@@ -29,10 +30,6 @@ export interface ServiceNameRow {
 export class ServiceNames {
   #rows = new OrderedMap<ServiceNameRow>();
 
-  get(service: string): ServiceNameRow | undefined {
-    return this.#rows.get(service);
-  }
-
   /** Sorted by name. */
   rows(): readonly ServiceNameRow[] {
     return this.#rows.valuesOf("");
@@ -40,8 +37,8 @@ export class ServiceNames {
 
   /** Follows a change in the table of services. */
   update(before: ServiceRecord | undefined, after: ServiceRecord | undefined): void {
-    if (after !== undefined) this.#add(after.service, 1);
-    if (before !== undefined) this.#add(before.service, -1);
+    if (after !== undefined) this.#add(foldCase(after.service), 1);
+    if (before !== undefined) this.#add(foldCase(before.service), -1);
   }
 
   /** Takes over the rows that another such table has now. O(1). */

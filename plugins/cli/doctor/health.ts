@@ -1,5 +1,6 @@
 /** Finds the services that are down or degraded. */
 import { awaitsFirstResult, type NodeContents, rateServices, type ServicesByState } from "../../../core/catalog/health/health.ts";
+import { NameMap } from "../../../core/types/names.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
 import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
@@ -19,7 +20,7 @@ export async function services(agent: AgentReader, report: Report): Promise<void
 }
 
 /** `outages` has the time of the failure for each service that only an outage makes down. */
-export async function readServiceHealth(agent: AgentReader): Promise<{ rated: ServicesByState; outages: Map<string, string> }> {
+export async function readServiceHealth(agent: AgentReader): Promise<{ rated: ServicesByState; outages: NameMap<string> }> {
   const recorded = (await agent.read<{ Service: string; Since: string }[]>("/v1/health/outages")) ?? [];
   const nodes = (await agent.read<(NodeContents & { Node: string })[]>(nodesPath)) ?? [];
   const all = nodes.flatMap(({ Node, Checks }) =>
@@ -33,8 +34,8 @@ export async function readServiceHealth(agent: AgentReader): Promise<{ rated: Se
   }
   const since = new Map(recorded.map(({ Service, Since }) => [Service, Since]));
   const rated = finish(rateServices(nodes, [...since.keys()]));
-  const down = new Map(rated.down);
-  return { rated, outages: new Map([...since].filter(([name]) => down.get(name)?.crit === 0)) };
+  const down = new NameMap(rated.down);
+  return { rated, outages: new NameMap([...since].filter(([name]) => down.get(name)?.crit === 0)) };
 }
 
 export function reportOutage(agent: AgentReader, report: Report, check: string, [name, since]: [string, string]): void {

@@ -2,9 +2,10 @@
 import type { NodeInfo } from "../../../core/catalog/model/records.ts";
 import { jsonInInsertionOrder, type JsonTextParts, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { foldCase, listedSpelling } from "../../../core/types/names.ts";
 import { rowsBetweenPauses, sortInSteps, type Steps } from "../../../core/types/steps.ts";
 
-type Tally = { readonly Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
+type Tally = { Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 
 export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<JsonTextParts> {
   return parts(yield* healthCountsOf(dump));
@@ -22,11 +23,12 @@ export function* healthCountsOf(dump: Iterable<NodeInfo | undefined>): Steps<Rea
     for (const { name, serviceId, status } of info.checks) {
       if (++seen % rowsBetweenPauses === 0) yield;
       checks.add({ name, status });
-      if (status === "critical" || (status === "warning" && !worst.has(serviceId))) worst.set(serviceId, status);
+      const id = foldCase(serviceId);
+      if (status === "critical" || (status === "warning" && !worst.has(id))) worst.set(id, status);
     }
     for (const { id, service } of info.services) {
       if (++seen % rowsBetweenPauses === 0) yield;
-      services.add({ name: service, status: worst.get(id) ?? "passing" });
+      services.add({ key: foldCase(service), name: service, status: worst.get(foldCase(id)) ?? "passing" });
     }
     nodes.add({ name: "", status: worst.get("") ?? "passing" });
   }
@@ -36,9 +38,10 @@ export function* healthCountsOf(dump: Iterable<NodeInfo | undefined>): Steps<Rea
 class Tallies {
   readonly #byName = new Map<string, Tally>();
 
-  add({ name, status }: { readonly name: string; readonly status: string }): void {
-    const tally = this.#byName.get(name) ?? { Name: name, Total: 0, Passing: 0, Warning: 0, Critical: 0 };
-    this.#byName.set(name, tally);
+  add({ name, key = name, status }: { readonly key?: string; readonly name: string; readonly status: string }): void {
+    const tally = this.#byName.get(key) ?? { Name: name, Total: 0, Passing: 0, Warning: 0, Critical: 0 };
+    this.#byName.set(key, tally);
+    tally.Name = listedSpelling(tally.Name, name);
     tally.Total++;
     if (status === "passing") tally.Passing++;
     if (status === "warning") tally.Warning++;

@@ -3,11 +3,12 @@ import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/mode
 import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
+import { foldCase, listedSpelling } from "../../../core/types/names.ts";
 import { rowsBetweenPauses, sortInSteps } from "../../../core/types/steps.ts";
 
 /** One service in the list of services. */
 export interface Summary {
-  readonly name: string;
+  name: string;
   /** Those of the last instance. */
   kind: string;
   datacenter: string;
@@ -44,9 +45,9 @@ export function* summarizeServices(instances: Iterable<CheckServiceNode | undefi
     addTo(summaryOf(byName, service.service), instance);
     const target = proxyDestinationName(service);
     if (target !== undefined)
-      transparent.set(target, transparent.get(target) !== false && service.proxy?.["Mode"] === "transparent");
+      transparent.set(foldCase(target), transparent.get(foldCase(target)) !== false && service.proxy?.["Mode"] === "transparent");
   }
-  for (const summary of inOrder(byName)) yield summary && { ...summary, isTransparent: transparent.get(summary.name) };
+  for (const summary of inOrder(byName)) yield summary && { ...summary, isTransparent: transparent.get(foldCase(summary.name)) };
 }
 
 /** Likewise for the services behind a gateway. DNS finds an ingress gateway in each of `zones`. */
@@ -64,7 +65,7 @@ export function* gatewaySummaries(dump: Iterable<InstanceBehindGateway | undefin
 }
 
 function summaryOf(byName: Map<string, Summary>, name: string): Summary {
-  let summary = byName.get(name);
+  let summary = byName.get(foldCase(name));
   if (summary === undefined) {
     summary = {
       name,
@@ -78,8 +79,9 @@ function summaryOf(byName: Map<string, Summary>, name: string): Summary {
       checks: new Map(),
       addresses: new Set(),
     };
-    byName.set(name, summary);
+    byName.set(foldCase(name), summary);
   }
+  summary.name = listedSpelling(summary.name, name);
   return summary;
 }
 

@@ -61,8 +61,8 @@ Servers:
   state.service_instances: The service instances in the catalog.
   health.services: The number of services with each [status](../guides/monitoring.md#the-health-of-services).
     Only the leader reports it.
-  health.service_status: 1 for the status that a service has. The leader reports the 1,000 worst services,
-    and a token sees those that it may read.
+  health.service_status: 1 for the status that a service has. The leader reports a
+    [limited number](../guides/monitoring.md#the-health-of-services) of services, and a token sees those that it may read.
   health.service_instances: The instances of each of these services, by status. A count of 0 has no series.
   state.kv_entries: The keys in the key-value store.
   state.changes: The changes that are kept for `/v1/changes`.
@@ -148,9 +148,10 @@ Scheduled snapshots:
   snapshot_schedule.failures: Attempts of the leader to save, verify or prune that have failed.
 
 The sync of Kubernetes Services:
-  kubernetes_sync.healthy: 1 while the leader watches the API server and owns the sync's node, otherwise 0.
+  kubernetes_sync.healthy: 1 while the leader watches the API server, owns the sync's node, and has halted no
+    namespace, otherwise 0.
   kubernetes_sync.failing_services: The Services with a wrong annotation, a name that they may not use, or a
-    refused write. The leader's log names them.
+    refused write, and those that ask for the sync but have nothing to sync. The leader's log names them.
 
 The state machine:
   raft.fsm.apply: The time to apply one entry, as the mean of its batch.

@@ -47,7 +47,7 @@ function setUp() {
     return found.map(({ labels, value }) => [...Object.values(labels), value].join(" ")).sort();
   }
   const outages = () => catalog.evaluate({ kind: "outages" }).result.map(({ service }) => service);
-  return { catalog, clock, report, play, gauges, outages };
+  return { catalog, clock, metrics, report, play, gauges, outages };
 }
 
 const crash = (id: string): string => `pass ${id}, fail ${id}, reap ${id}`;
@@ -81,12 +81,13 @@ describe("outages", () => {
       assert.deepEqual(outages(), isDown ? ["web"] : []);
     });
 
-  it("the catalog keeps the latest 1,000 outages, also when a large node is removed in parts", () => {
+  it("the catalog keeps at most 1,000 outages, and a flood of one prefix displaces only its own", () => {
     const { play, outages } = setUp();
     play(crash("web"));
-    for (let at = 0; at < 1000; at++) play(`pass s${at}`);
+    for (let at = 1; at < 1200; at++) play(`pass s${at}`);
     play("failNode, reap");
-    assert.deepEqual([outages().length, outages().includes("web")], [1000, false]);
+    assert.ok(outages().length > 900 && outages().length <= 1000);
+    assert.ok(outages().includes("web"));
   });
 
   it("a catalog snapshot keeps an outage with the time of the failure", () => {
@@ -124,13 +125,53 @@ describe("the gauges of services", () => {
     assert.deepEqual(await gauges("service_status"), ["db maintenance 1", "web starting 1"]);
   });
 
-  it("the service gauges name at most 1,000 services, those that are down first", async () => {
+  it("the service gauges name a service that is down beside more passing ones than they can name", async () => {
     const { play, gauges } = setUp();
-    for (let at = 0; at < 1001; at++) play(`pass s${at}`);
-    play("fail zoo");
+    for (let at = 0; at < 2100; at++) play(`pass s${at}`);
+    play("fail s2100");
     const named = await gauges("service_status");
-    assert.deepEqual([named.length, named.at(-1)], [1000, "zoo down 1"]);
-    assert.ok((await gauges("health.services")).includes("passing 1001"));
+    assert.ok(named.length > 1000 && named.length <= 2001 && named.includes("s2100 down 1"));
+    assert.ok((await gauges("health.services")).includes("passing 2100"));
+  });
+
+  /** Floods the gauges beside 500 services that are down, and returns those that have no series. */
+  async function displacedBy(nameOf: (at: number) => string): Promise<string[]> {
+    const { report, gauges } = setUp();
+    for (let at = 0; at < 4000; at++) report(`flood${at}`, "critical", {}, { service: nameOf(at) });
+    const others = Array.from({ length: 500 }, (_, at) => `${["pg", "we"][at % 2]}${at}${["-prod", "--team-a", ""][at % 3]}`);
+    for (const service of others) report(service, "critical", {}, { service });
+    report("calm", "passing");
+    const named = new Set(await gauges("service_status"));
+    assert.ok(named.has("calm passing 1") && named.size <= 2001);
+    return others.filter((name) => !named.has(`${name} down 1`));
+  }
+
+  it("a token with one prefix cannot push other services out of the gauges with thousands of names", async () => {
+    assert.deepEqual(await displacedBy((at) => `web${at}${["-prod", "--team-a", `-${at}`][at % 3]}`), []);
+  });
+
+  it("a namespace cannot push other services out of the gauges with thousands of names", async () => {
+    assert.deepEqual(await displacedBy((at) => `${["pg", "we", at.toString(36)][at % 3]}${at}-team-a`), []);
+  });
+
+  it("counters with labels of clients cannot push a service out of the gauges", async () => {
+    const { play, metrics, gauges } = setUp();
+    for (let at = 0; at < 10_050; at++) metrics.counter("health.service.query", { service: `s${at}` }).add(1);
+    play("fail pg");
+    assert.deepEqual(await gauges("service_status"), ["pg down 1"]);
+  });
+
+  it("the service gauges and the list of services take all spellings of a name for one service", async () => {
+    const { catalog, play, report, gauges } = setUp();
+    play(`${crash("DB")}, maintain db-1, fail Web-1, pass web-2, pass Zoo`);
+    report("WEB-3", "passing", {}, { tags: ["loud"] });
+    report("proxy", "critical", {}, { kind: "connect-proxy", proxy: { DestinationServiceName: "ZOO" } });
+    assert.deepEqual(await gauges("service_status"), ["Zoo down 1", "db down 1", "web degraded 1"]);
+    const list = (filter = "") =>
+      catalog.evaluate<"services">({ kind: "services", filter }).result.map(({ service, tags }) => [service, ...tags].join());
+    for (const filter of ["", 'Node == "n1"']) assert.deepEqual(list(filter), ["Zoo", "db", "proxy", "web,loud"]);
+    play("remove web-2");
+    assert.equal(list()[0], "Web,loud");
   });
 
   it("the service gauges count a failing sidecar, and a check that stays without a result, as critical", async () => {

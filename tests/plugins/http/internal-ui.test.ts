@@ -71,3 +71,14 @@ for (const padding of [0, singleTurnRowsMax]) {
     });
   });
 }
+
+it("the lists of /v1/internal/ui take all spellings of a name for one service", async (test) => {
+  const agent = await createAgent({ listen: "none" });
+  test.after(() => agent.stop());
+  for (const [ID, Service] of ["Web", "web", "WEB"].entries()) {
+    const body = JSON.stringify({ Node: "n", Address: "10.0.0.1", Service: { ID: `${ID}`, Service } });
+    await agent.fetch("/v1/catalog/register", { method: "PUT", body });
+  }
+  for (const path of ["services", "catalog-overview"])
+    assert.deepEqual((await (await agent.fetch(`/v1/internal/ui/${path}`)).text()).match(/"web"/gi), ['"web"']);
+});

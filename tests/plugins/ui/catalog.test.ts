@@ -33,6 +33,15 @@ describe("the web UI's catalog", () => {
     );
   });
 
+  it("the web UI's buildCatalog takes all spellings of a name for one service", () => {
+    const outages = [{ Service: "WEB", Since: "2026-01-01T00:00:00Z" }];
+    const { services } = finish(buildCatalog([node("a", ["Web"]), node("b", ["web"])], undefined, outages));
+    assert.deepEqual(
+      services.map(({ name, instances }) => [name, instances.length]),
+      [["web", 2]],
+    );
+  });
+
   it("the web UI's buildCatalog keeps natural sort order after services are added or removed", () => {
     const after = (...names: string[]) => {
       const { services, instances } = finish(buildCatalog([node("n", names)], catalog));

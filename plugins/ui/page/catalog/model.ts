@@ -1,4 +1,5 @@
 /** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
+import { foldCase, listedSpelling } from "../../../../core/types/names.ts";
 import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/types/steps.ts";
 import {
   type CheckState,
@@ -199,7 +200,7 @@ export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog, 
   const order: Order = (a, b) => worstFirst(a, b) || ranks.get(a.name)! - ranks.get(b.name)!;
   // Its keys are in alphabetical order, which the sorting by health keeps.
   const byName = new Map<string, Instance[]>();
-  for (const name of ranks.keys()) byName.set(name, []);
+  for (const name of ranks.keys()) byName.set(foldCase(name), []);
   const nodes: Node[] = [];
   const instances: Instance[] = [];
   for (const record of records) {
@@ -207,12 +208,17 @@ export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog, 
     const node = yield* buildNode(record, order);
     nodes.push(node);
     for (const instance of node.instances) instances.push(instance);
-    groupBy(node.instances, ({ name }) => name, byName);
+    groupBy(node.instances, ({ name }) => foldCase(name), byName);
   }
-  const since = new Map(outages.map(({ Service, Since }) => [Service, Date.parse(Since)]));
-  const services = [...since].filter(([name]) => !byName.get(name)?.length).map(([name, at]) => buildService(name, [], at));
-  for (const [name, own] of byName)
-    if (own.length > 0 && services.push(buildService(name, own, since.get(name))) % rowsBetweenPauses === 0) yield;
+  const since = new Map(outages.map(({ Service, Since }) => [foldCase(Service), Date.parse(Since)]));
+  const services = outages
+    .filter(({ Service }) => !byName.get(foldCase(Service))?.length)
+    .map(({ Service, Since }) => buildService(Service, [], Date.parse(Since)));
+  for (const [key, own] of byName) {
+    if (own.length === 0) continue;
+    const name = own.reduce((listed, one) => listedSpelling(listed, one.name), "");
+    if (services.push(buildService(name, own, since.get(key))) % rowsBetweenPauses === 0) yield;
+  }
   // Lost nodes lead the list, and servers lead the nodes of equal health.
   const rank = (node: Node) => 2 * (node.agent === "lost" ? severity.crit + 1 : severity[node.health]) + Number(node.isServer);
   return {

@@ -4,6 +4,7 @@
  *   /v1/changes, or useObserved ──► event-groups.ts ──► bars.tsx, feed.tsx ──► line.tsx
  */
 import { useMemo, useRef, useState } from "preact/hooks";
+import { sameName } from "../../../../core/types/names.ts";
 import { apiExtensionSupport } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
@@ -105,7 +106,7 @@ function choosePeriod(period: Period | undefined): void {
 /** The exact name of a service also finds the failures of the nodes that it runs on. */
 function matcher(about: string, topic: string, { services }: Catalog): (group: EventGroup) => boolean {
   const words = about.toLowerCase().match(/\S+/g) ?? [];
-  const carriers = new Set(services.find(({ name }) => name === about)?.instances.map(({ node }) => node.name));
+  const carriers = new Set(services.find(({ name }) => sameName(name, about))?.instances.map(({ node }) => node.name));
   const mentions = ({ name, node = "", detail = "", consequences }: EventGroup, word: string): boolean =>
     `${name} ${node} ${detail}`.toLowerCase().includes(word) || consequences.some((one) => mentions(one, word));
   const isOnTopic = (group: EventGroup): boolean =>

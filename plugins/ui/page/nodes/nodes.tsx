@@ -1,4 +1,5 @@
 /** The list of nodes. node.tsx is the page of one, and round-trips.tsx its chart. */
+import { sameName } from "../../../../core/types/names.ts";
 import { isSameProduct, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
@@ -25,7 +26,7 @@ export function Page() {
   const [name] = route.value.rest;
   const draw = (catalog: Catalog) => {
     if (!name) return <Nodes catalog={catalog} />;
-    const node = catalog.nodes.find((node) => node.name === name);
+    const node = catalog.nodes.find((node) => sameName(node.name, name));
     return node ? (
       <NodePage key={name} node={node} catalog={catalog} />
     ) : (

@@ -1,4 +1,5 @@
 /** Chooses the lanes of the timeline and the length of its axis, and says how a problem ended. */
+import { foldCase } from "../../../../core/types/names.ts";
 import { type Catalog, groupBy, isUnhealthy, type Node, type Service, severity, worstHealth } from "../catalog/model.ts";
 import { mergeTimeRanges, type HealthPeriod, type FailureSpan } from "../catalog/spans.ts";
 import type { Health } from "../parts/parts.ts";
@@ -20,7 +21,9 @@ const lanesMin = 5;
 /** Present problems come first, then past ones, and mere starts last. */
 export function lanesOf({ services, nodes }: Catalog, spans: readonly FailureSpan[], start: number): Lane[] {
   const newestFirst = spans.filter(({ to }) => to > start).sort((a, b) => b.from - a.from);
-  const byName = groupBy(newestFirst, ({ check }) => (check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`));
+  const byName = groupBy(newestFirst, ({ check }) =>
+    foldCase(check.ServiceName ? `service ${check.ServiceName}` : `node ${check.Node}`),
+  );
   const lanes = new Map<string, Lane>();
   for (const [key, own] of byName) {
     const { ServiceName, Node } = own[0]!.check;
@@ -34,7 +37,7 @@ export function lanesOf({ services, nodes }: Catalog, spans: readonly FailureSpa
   }
   for (const subject of [...nodes, ...services]) {
     const { kind, name, health } = subject;
-    const key = `${kind} ${name}`;
+    const key = foldCase(`${kind} ${name}`);
     if (!lanes.has(key) && (kind === "node" || (subject.health !== "down" && lanes.size >= lanesMin))) continue;
     lanes.set(key, { kind, name, subject, health, spans: byName.get(key) ?? [] });
   }

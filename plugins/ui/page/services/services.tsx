@@ -6,6 +6,7 @@
  *   history.tsx               the changes that led up to a failure
  *   aside.tsx                 DNS names and metadata
  */
+import { sameName } from "../../../../core/types/names.ts";
 import { useCommands } from "../base/commands.ts";
 import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
 import { formatCount, displayName } from "../base/messages.ts";
@@ -28,8 +29,10 @@ export function Page() {
     if (!name) return <Services catalog={catalog} />;
     // Events, and the links of other tools, name a sidecar by its own service name.
     const service =
-      catalog.services.find((service) => service.name === name) ??
-      catalog.services.find(({ instances }) => instances.some(({ sidecars }) => sidecars.some((one) => one.name === name)));
+      catalog.services.find((service) => sameName(service.name, name)) ??
+      catalog.services.find(({ instances }) =>
+        instances.some(({ sidecars }) => sidecars.some((one) => sameName(one.name, name))),
+      );
     return service ? (
       <ServicePage key={name} service={service} catalog={catalog} />
     ) : (
