@@ -100,7 +100,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     writeFileSync(join(folder, "values.yaml"), guide.take("values.yaml"));
     await follow("helm upgrade");
     await cluster.configureDns(await follow("get service"));
-    await follow("web.service.consul");
+    await follow("web-default.service.consul");
   });
 
   step("the chart's options together give ready client agents and a read replica", async () => {
@@ -145,6 +145,25 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     assert.equal((await release.until<unknown[]>("/v1/health/node/consul-client-node-1")).length, 1);
   });
 
+  step("a Pod without a token reads no key or service by HTTPS, and writes nothing, at a server or a client agent", async () => {
+    const client = { host: await release.clusterIp("consul-client"), servername: "consul-client.consul.svc" };
+    const body = JSON.stringify({ Node: "pod", Address: "10.6.6.6" });
+    for (const agent of [{}, client]) {
+      const send = (method: string, path: string, more = {}) => release.request(method, path, { ...agent, token: "", ...more });
+      assert.equal((await send("GET", "/v1/kv/motto")).status, 403);
+      assert.deepEqual(JSON.parse((await send("GET", "/v1/catalog/services")).body), {});
+      for (const path of ["/v1/kv/motto", "/v1/catalog/register", "/v1/agent/service/register"])
+        assert.equal((await send("PUT", path, { body: path.includes("agent") ? '{"Name": "pod"}' : body })).status, 403, path);
+    }
+  });
+
+  step("the token of a login with the chart's auth method reads no key, and writes no key or node", async () => {
+    const body = JSON.stringify({ Node: "pod", Address: "10.6.6.6" });
+    assert.equal((await release.request("GET", "/v1/kv/motto", { token: loginToken })).status, 403);
+    for (const path of ["/v1/kv/motto", "/v1/catalog/register"])
+      assert.equal((await release.request("PUT", path, { token: loginToken, body })).status, 403, path);
+  });
+
   step("the chart's auth method refuses the account default, and accounts of other namespaces", async () => {
     await create("default", "serviceaccounts", "cart");
     for (const [namespace, account] of Object.entries({ shop: "default", default: "cart" })) {
@@ -167,7 +186,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
       }
     }
     assert.equal(metrics.match(/^consul_version\{/gm)?.length, 6);
-    assert.match(metrics, /service_name="web"/);
+    assert.match(metrics, /service_name="web-default"/);
     assert.match(metrics, /^consul_kubernetes_sync_failing_services 0$.*^consul_kubernetes_sync_healthy 1$/ms);
   });
 
@@ -232,7 +251,7 @@ server: { config: { snapshot_schedule: { s3: { allow_http: true } } } }`);
     await release.kubectl("wait", "pods", "--selector=proconsul/agent", "--for=condition=Ready=false", "--timeout=3m");
     const resolver = new Resolver();
     resolver.setServers([cluster.dnsAddress]);
-    await waitFor(() => resolver.resolve4("web.service.consul").catch(String), Array.isArray);
+    await waitFor(() => resolver.resolve4("web-default.service.consul").catch(String), Array.isArray);
   });
 
   it("the tests run every listing of the guide to Kubernetes", () => {
