@@ -77,6 +77,18 @@ describe("the Kubernetes client at a real API server", { skip }, () => {
     assert.deepEqual(seen, [inside]);
   });
 
+  it("a Kubernetes watch that reaches its limit of bytes ends at a version from which the next one goes on", async () => {
+    await plane.kubectl("create", "namespace", "busy");
+    const client = clientOf("busy");
+    const first = await client.list(() => {});
+    let seen = 0;
+    for (let at = 0; at < 70; at++) await createLarge("busy", `large-${at}`);
+    const version = await client.watch(first, () => seen++);
+    assert.ok(seen < 70);
+    await client.watch(version, () => seen++);
+    assert.equal(seen, 70);
+  });
+
   it("a Kubernetes watch rejects a version that has expired", async () => {
     const version = await clientOf("default").list(() => {});
     await createLarge("default", "missed");

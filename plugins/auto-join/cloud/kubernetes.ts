@@ -62,6 +62,9 @@ export function kubernetesClient(caller: FetchContext, collection: KubernetesCol
         timeout: watchTimeout,
         bytesMax: watchBytesMax,
         receive,
+      }).catch((error) => {
+        // Otherwise one tenant's large changes would make the caller list all namespaces again.
+        if (!hasErrorCode(error, "too-large") || version === from) throw error;
       });
       return version;
     },
