@@ -1,4 +1,4 @@
-/** The Services to compare, each once. Namespaces take turns, so a busy one cannot starve others. */
+/** The Services to compare, each once. Namespaces take turns, so that none starves the others. */
 export class ServiceQueue {
   readonly #byNamespace = new Map<string, Set<string>>();
 
