@@ -44,7 +44,7 @@ function buildSite({ folder, name }) {
 
 /** A packaged chart is an archive of its folder, so a release needs no Helm. */
 function buildChart({ folder, name }) {
-  archive(join(folder, `${name}-chart.tgz`), "proconsul", (top) => cpSync("scripts/chart", top, { recursive: true }));
+  archive(join(folder, `${name}-chart.tgz`), "proconsul", (top) => cpSync("deploy/helm", top, { recursive: true }));
 }
 
 function checksums(folder) {

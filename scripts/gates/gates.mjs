@@ -30,7 +30,7 @@ const importLinter = async (name) => [
 ];
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
-const everything = () => [...program(), ...sources(["tests", "scripts", ".ci"])];
+const everything = () => [...program(), ...sources(["tests", "scripts", "deploy", ".ci"])];
 const code = () => everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$/.test(file));
 const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
 const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];

@@ -28,7 +28,7 @@ export const debianVersion = (version) => version.replace("-", "~");
 /** All files that may have a copy. The changelog is about earlier releases, too. */
 export function versionedFiles() {
   const top = readdirSync(".").filter((name) => name.endsWith(".md") && name !== "CHANGELOG.md");
-  const code = ["package-lock.json", "deno.json", "core/version.ts", "scripts/chart/Chart.yaml", "tests/cases/cli/agent.txt"];
+  const code = ["package-lock.json", "deno.json", "core/version.ts", "deploy/helm/Chart.yaml", "tests/cases/cli/agent.txt"];
   return [...[...code, ...top].map(read), ...sources(["docs", "examples"], /\.(?:md|json|yaml)$/)];
 }
 

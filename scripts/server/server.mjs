@@ -1,14 +1,15 @@
 // Builds the Debian package and the tarball for servers, and prints their paths. Both have the same
 // files: the package below /usr, the tarball for /usr/local. scripts/server-package has the usage.
 //
-//   consul.service  sysusers.conf     the unit and its user
+//   sysusers.conf                     the user of the unit
 //   consul.hcl  consul.env            the first configuration, which upgrades leave alone
 //   completion/                       one file for each shell
-//   monitoring/                       alert rules for Prometheus, and a dashboard for Grafana
 //   set-up.sh                         the last step of both installations
 //   debian/                           only in the package
 //   install  uninstall                only in the tarball
-//   Dockerfile  docker-entrypoint.sh  only in the tarball
+//
+// The folder `deploy` adds the systemd unit, the alerts and the dashboard, and to the tarball the
+// Dockerfile with its entry point.
 //
 // In these files, @NAME@ stands for a value that is filled in here.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +32,8 @@ const seconds = Number(process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 
 /** Debian's names for the CPU architectures, by their numbers in the header of an ELF file. */
 const architectures = { 62: "amd64", 183: "arm64" };
 
-const source = (name, values) => readFileSync(join(here, name), "utf8").replace(/@([A-Z_]+)@/g, (_, key) => values[key]);
+const deploy = join(root, "deploy");
+const source = (path, values) => readFileSync(resolve(here, path), "utf8").replace(/@([A-Z_]+)@/g, (_, key) => values[key]);
 
 function write(path, content, mode = 0o644) {
   mkdirSync(dirname(path), { recursive: true });
@@ -68,14 +70,14 @@ function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }
   write(`${top}/etc/consul.d/consul.hcl`, source("consul.hcl"));
   write(`${top}/etc/default/consul`, source("consul.env"), 0o600);
   write(`${usr}/bin/consul`, executable, 0o755);
-  write(`${usr}/lib/systemd/system/consul.service`, source("consul.service", { PREFIX: prefix }));
+  write(`${usr}/lib/systemd/system/consul.service`, source(`${deploy}/systemd/consul.service`, { PREFIX: prefix }));
   write(`${usr}/lib/sysusers.d/consul.conf`, source("sysusers.conf"));
   write(`${usr}/share/bash-completion/completions/consul`, source("completion/bash"));
   write(`${usr}/share/zsh/${zshFolder}/_consul`, source("completion/zsh"));
   write(`${usr}/share/fish/vendor_completions.d/consul.fish`, source("completion/fish"));
   for (const [name, page] of pages) write(`${usr}/share/man/man1/${name}.1.gz`, gzipSync(page, { level: 9 }));
-  for (const name of readdirSync(join(here, "monitoring")))
-    write(`${usr}/share/proconsul/monitoring/${name}`, source(`monitoring/${name}`));
+  for (const name of readdirSync(`${deploy}/monitoring`))
+    write(`${usr}/share/proconsul/monitoring/${name}`, source(`${deploy}/monitoring/${name}`));
   for (const file of documentFiles()) write(`${usr}/share/doc/proconsul/${file}`, readFileSync(file));
   write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences}`);
 }
@@ -103,8 +105,9 @@ function tarball(content, { folder, uncompressed }) {
   const top = join(work, `proconsul-${version}`);
   const values = { PREFIX: "/usr/local", SET_UP: source("set-up.sh") };
   layOut(content, { top, usr: top, prefix: values.PREFIX, zshFolder: "site-functions" });
-  for (const name of ["install", "uninstall", "docker-entrypoint.sh"]) write(`${top}/${name}`, source(name, values), 0o755);
-  write(`${top}/Dockerfile`, source("Dockerfile"));
+  for (const name of ["install", "uninstall"]) write(`${top}/${name}`, source(name, values), 0o755);
+  write(`${top}/docker-entrypoint.sh`, source(`${deploy}/docker/docker-entrypoint.sh`), 0o755);
+  write(`${top}/Dockerfile`, source(`${deploy}/docker/Dockerfile`));
   const file = join(folder, `proconsul-${version}-linux-${content.architecture}.tar${uncompressed ? "" : ".gz"}`);
   run("tar", ["--sort=name", "--owner=root:0", "--group=root:0", `--mtime=@${seconds}`, "-caf", file, basename(top)], {
     cwd: work,

@@ -90,7 +90,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     cluster = await Cluster.start({ nodeCount: 2 });
     release = new Release(cluster);
     await release.createNamespace();
-    symlinkSync(join(root, "scripts"), join(folder, "scripts"));
+    symlinkSync(join(root, "deploy"), join(folder, "deploy"));
   });
   after(() => cluster.stop());
 

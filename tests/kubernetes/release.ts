@@ -8,7 +8,7 @@ import { root } from "../support/system.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import type { Cluster } from "./pods/pods.ts";
 
-export const chartPath = join(root, "scripts/chart");
+export const chartPath = join(root, "deploy/helm");
 
 /** A Pod that has lost power never responds. */
 const requestTimeout = 10_000;

@@ -17,10 +17,10 @@ interface Query {
 }
 
 const text = (path: string): string => readFileSync(join(root, path), "utf8");
-const rulesFile = "scripts/server/monitoring/alerts.yaml";
+const rulesFile = "deploy/monitoring/alerts.yaml";
 const { groups } = load(text(rulesFile)) as { groups: { rules: (Query & { alert: string })[] }[] };
 const rules = groups.flatMap((group) => group.rules);
-const dashboard = text("scripts/server/monitoring/dashboard.json");
+const dashboard = text("deploy/monitoring/dashboard.json");
 const queries = (JSON.parse(dashboard).panels as { targets: Query[] }[]).flatMap(({ targets }) => targets);
 const guide = text("docs/guides/monitoring.md");
 const listing = (language: string): string => new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "s").exec(guide)?.[1] ?? "";

@@ -24,7 +24,7 @@ export interface ContainerOptions {
   readonly privileges?: readonly string[];
 }
 
-const dockerfile = readFileSync(join(root, "scripts/server/Dockerfile"), "utf8");
+const dockerfile = readFileSync(join(root, "deploy/docker/Dockerfile"), "utf8");
 const instructions = (name: string): string[] =>
   [...dockerfile.matchAll(new RegExp(`^${name} (.*)`, "gm"))].map(([, rest = ""]) => rest);
 
@@ -41,7 +41,7 @@ let executable: Promise<string> | undefined;
 async function argumentsOf(options: ContainerOptions): Promise<string[]> {
   const { machine, command, hostname = "container", environment = {}, volumes = [], hosts = {}, privileges = [] } = options;
   executable ??= builtExecutable();
-  const files = { "bin/consul": await executable, "docker-entrypoint.sh": join(root, "scripts/server/docker-entrypoint.sh") };
+  const files = { "bin/consul": await executable, "docker-entrypoint.sh": join(root, "deploy/docker/docker-entrypoint.sh") };
   const copies = Object.entries(files).map(([name, path]) => {
     const copy = instructions("COPY").find((line) => line.startsWith(`${name} `));
     return `${path}:${copy?.split(" ")[1]}:ro`;

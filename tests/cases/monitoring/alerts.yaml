@@ -1,6 +1,6 @@
 # Input for `promtool test rules`; tests/program/monitoring.test.ts runs it. A series has one value
 # for each minute. "1x5" is six times 1, and "_" is a scrape without the series.
-rule_files: [../../../scripts/server/monitoring/alerts.yaml]
+rule_files: [../../../deploy/monitoring/alerts.yaml]
 evaluation_interval: 1m
 tests:
   - name: an agent that is down, and one whose gauges have its host name
