@@ -1,5 +1,25 @@
 # docs/guides/kubernetes.md explains these values.
 
+# Replaces "consul" in the names of all objects. It cannot change after the installation.
+nameOverride: ""
+
+# For all objects, and the labels also for all Pods.
+commonLabels: {}
+commonAnnotations: {}
+
+# For all Pods and containers. A field that is null is left out, so that OpenShift can choose it.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 100
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+containerSecurityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+
 image:
   repository: proconsul
   # The default is the chart's appVersion.
@@ -15,8 +35,7 @@ domain: consul
 # The DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
-# The names of Secrets of your own. The chart makes those that are empty here, once. Give all of
-# them if a tool such as Argo CD renders the chart without access to the cluster.
+# The names of Secrets of your own. A Job makes those that are empty here, once.
 secrets:
   # With the key "key", from `consul keygen`.
   gossip: ""
@@ -33,6 +52,8 @@ secrets:
   metricsToken: ""
 
 server:
+  # With false, the client agents join externalServers.
+  enabled: true
   # 1, 3, 5 or 7. Change it with `helm upgrade`, and not with `kubectl scale`.
   replicas: 3
   # "required" never puts two servers on one node. "preferred" also works with a single node.
@@ -51,6 +72,11 @@ server:
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
+  podLabels: {}
+  # These three have the form of `env`, `volumes` and `volumeMounts` in a Pod.
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
   # For example, the IAM role with which the servers write snapshots.
   serviceAccountAnnotations: {}
 
@@ -68,6 +94,53 @@ client:
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
+  podLabels: {}
+  # These three have the form of `env`, `volumes` and `volumeMounts` in a Pod.
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# Servers of Proconsul or Consul that run elsewhere. Only for server.enabled: false.
+externalServers:
+  # Addresses for gossip, or queries for auto-join, as in retry_join.
+  hosts: []
+  # Needs secrets.ca. Without secrets.clientCertificate, the agents use auto_encrypt.
+  tls: true
+  # Needs secrets.clientToken.
+  acls: true
+  # Needs secrets.gossip.
+  gossipEncryption: true
+
+# The Service NAME, with the servers' HTTPS API and web UI.
+service:
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+# An Ingress for the web UI, and for the HTTP API that it calls.
+ingress:
+  enabled: false
+  className: ""
+  # The controller must speak HTTPS to the servers.
+  annotations:
+    nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+  # Names such as consul.example.com.
+  hosts: []
+  # Items such as { secretName: consul-ui, hosts: [consul.example.com] }.
+  tls: []
+
+# Lets only the release's own Pods reach the agents, and these peers. Each list has the form of
+# `from` in a NetworkPolicy, but an empty one admits nobody.
+networkPolicy:
+  enabled: false
+  # The HTTPS API and the web UI: your programs, the ingress controller and Prometheus.
+  apiFrom: []
+  # DNS, with dns.enabled.
+  dnsFrom:
+    - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: kube-system } }
+  # Gossip and RPC: servers and client agents outside of this release.
+  agentsFrom: []
 
 # The Services NAME-dns and NAME-dns-fallback. DNS shows all nodes and services to every Pod.
 dns:
@@ -85,6 +158,8 @@ sync:
   watchNamespaces: []
   # Items such as shop/web: the namespace shop may use the name web beside other instances.
   sharedServices: []
+  # The Services of these namespaces get names without the namespace.
+  bareNameNamespaces: []
 
 # Lets Pods exchange the token of their service account for that of a service with its name.
 authMethod:

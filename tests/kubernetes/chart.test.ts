@@ -35,12 +35,6 @@ async function crash(numbers: readonly number[], lostVolumes: readonly number[] 
   await release.replaceServers(numbers);
 }
 
-async function shell(script: string): Promise<string> {
-  const { code, stdout, stderr } = await cluster.shell(script);
-  assert.equal(code, 0, stdout + stderr);
-  return stdout;
-}
-
 describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   before(async () => {
     cluster = await Cluster.start({ nodeCount: 5 });
@@ -63,14 +57,14 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
     for (const setting of ['"encrypted":"true"', '"VerifyServerHostname":true']) assert.ok(body.includes(setting), setting);
     const inPod = "kubectl -n consul exec consul-server-0 --";
     assert.match((await cluster.shell(`${inPod} touch /consul/file`)).stderr, /Read-only file system/);
-    assert.match(await shell(`${inPod} curl -sL localhost:8500`), /<!doctype html>/i);
-    await shell(`${inPod} consul doctor -skip=backup`);
+    assert.match(await cluster.output(`${inPod} curl -sL localhost:8500`), /<!doctype html>/i);
+    await cluster.output(`${inPod} consul doctor -skip=backup`);
   });
 
   step("the commands in the chart's notes wait for the servers, print the token and list the members", 3, async () => {
     const commands = notes.split("\n").filter((line) => /^ +kubectl (?!.*port-forward)/.test(line));
     const token = await release.secret("consul-management-token", "token");
-    assert.match(await shell(commands.join("\n")), new RegExp(`^${token}$.*consul-server-2.*alive`, "ms"));
+    assert.match(await cluster.output(commands.join("\n")), new RegExp(`^${token}$.*consul-server-2.*alive`, "ms"));
   });
 
   step("helm upgrade restarts one server at a time", 3, async (events) => {
@@ -94,7 +88,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   step("servers that all lose power come back at new addresses", 3, () => crash([0, 1, 2]));
 
   step("a server that loses power and its volume is replaced by a new one", 3, async () => {
-    const nodeId = () => shell("kubectl -n consul exec consul-server-1 -- cat /consul/data/node-id");
+    const nodeId = () => cluster.output("kubectl -n consul exec consul-server-1 -- cat /consul/data/node-id");
     const lost = await nodeId();
     await crash([1], [1]);
     await release.waitForVoters(3);
@@ -112,13 +106,13 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
   });
 
   step("the catalog has a passing instance throughout a rolling deploy, and then only the new Pods", 3, async () => {
-    await shell(`kubectl create deployment web --replicas=3 --image=web -- busybox httpd -f -p 8080
+    await cluster.output(`kubectl create deployment web --replicas=3 --image=web -- busybox httpd -f -p 8080
       kubectl expose deployment web --port=8080`);
     type Instances = readonly { Service: { Address: string } }[];
     const addressesOf = (instances: Instances) => instances.map(({ Service }) => Service.Address).sort();
     const path = "/v1/health/service/web?passing";
     const old = addressesOf(await release.until<Instances>(path, ({ length }) => length === 3));
-    await shell("kubectl rollout restart deployment web");
+    await cluster.output("kubectl rollout restart deployment web");
     const current = await release.until<Instances>(path, (instances) => {
       assert.notEqual(instances.length, 0);
       return instances.length === 3 && addressesOf(instances).every((address) => !old.includes(address));
@@ -132,7 +126,7 @@ describe("the Helm chart under a counter", { skip: missingForPods() }, () => {
     await counter.verify();
     await crash([0, 1, 2], [1, 2]);
     await waitFor(async () => events().filter(({ detail }) => detail.includes("no leader is known")).length >= 3, Boolean);
-    await shell(new Page("docs/guides/kubernetes.md").take("peers.json"));
+    await cluster.output(new Page("docs/guides/kubernetes.md").take("peers.json"));
   });
 
   step("helm install after helm uninstall continues with the volumes and the secrets", 3, async () => {

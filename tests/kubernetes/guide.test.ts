@@ -236,8 +236,9 @@ server: { config: { snapshot_schedule: { s3: { allow_http: true } } } }`);
   });
 
   it("the tests run every listing of the guide to Kubernetes", () => {
-    // chart.test.ts runs this one.
-    guide.take("peers.json");
+    // The files chart*.test.ts run these, and tests/targets/chart.test.ts runs the last one.
+    for (const text of ["peers.json", "helm template", "consul keyring", "externalServers:", "ingress:", "runAsUser:"])
+      guide.take(text);
     guide.assertAllTaken();
   });
 });

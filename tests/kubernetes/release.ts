@@ -20,6 +20,9 @@ interface RequestOptions {
   /** Default: the Service of the servers. */
   readonly host?: string;
   readonly servername?: string;
+  /** Default: the CA of the release. */
+  readonly ca?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export class Release {
@@ -48,6 +51,13 @@ export class Release {
     return stdout;
   }
 
+  /** The data of the Secrets that the chart has made, by their names. */
+  async secrets(): Promise<Record<string, unknown>> {
+    const path = `/api/v1/namespaces/${this.#namespace}/secrets?labelSelector=app.kubernetes.io/name=proconsul`;
+    const { items } = await this.#cluster.plane.request<{ items: { metadata: { name: string }; data: unknown }[] }>("GET", path);
+    return Object.fromEntries(items.map(({ metadata, data }) => [metadata.name, data]));
+  }
+
   kubectl(...args: readonly string[]): Promise<string> {
     return this.#cluster.plane.kubectl(`--namespace=${this.#namespace}`, ...args);
   }
@@ -69,10 +79,18 @@ export class Release {
     ]);
     const [service, ca, management] = await this.#access;
     const { host = service, servername = `consul.${this.#namespace}.svc`, token = management, body } = options;
-    const connection = { host, port: 8501, servername, ca, agent: false, signal: AbortSignal.timeout(requestTimeout) };
+    const headers = { ...options.headers, "x-consul-token": token };
+    const connection = {
+      host,
+      port: 8501,
+      servername,
+      ca: options.ca ?? ca,
+      agent: false,
+      signal: AbortSignal.timeout(requestTimeout),
+    };
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
-        const request = https.request({ ...connection, method, path, headers: { "x-consul-token": token } }, resolve);
+        const request = https.request({ ...connection, method, path, headers }, resolve);
         request.on("error", reject).end(body);
       });
       return { status: response.statusCode as number, body: await text(response) };

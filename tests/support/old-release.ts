@@ -11,9 +11,9 @@ const oldCommit = "da734369c1f471beba98d1981c4c5bacb5f13d72";
 const buildMetadata = `+${oldCommit.slice(0, 8)}`;
 
 /** The reason to skip a test that needs the old release, or false. */
-export function missingOldRelease(): string | false {
-  if (spawnSync("git", ["cat-file", "-e", `${oldCommit}^{tree}`], { cwd: root }).status === 0) return false;
-  const reason = `the old release is built from commit ${oldCommit}, which is missing here. Use a full clone, or git fetch --unshallow`;
+export function missingOldRelease(commit = oldCommit): string | false {
+  if (spawnSync("git", ["cat-file", "-e", `${commit}^{tree}`], { cwd: root }).status === 0) return false;
+  const reason = `the old release is built from commit ${commit}, which is missing here. Use a full clone, or git fetch --unshallow`;
   console.log(`SKIPPED: ${reason}`);
   return reason;
 }

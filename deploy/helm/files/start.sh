@@ -5,7 +5,6 @@ umask 077
 # Secrets go into a file in memory, because all users of a node can read a command line.
 secret() { tr -d '[:space:]' <"/consul/secrets/$1"; }
 cat >/consul/run/pod.hcl <<END
-encrypt = "$(secret gossip)"
 node_name = "$(echo "${AGENT_NAME:-$POD_NAME}" | tr . -)"
 node_meta { k8s-node = "$NODE_NAME" }
 bind_addr = "$POD_IP"
@@ -15,7 +14,8 @@ addresses {
   dns   = "127.0.0.1 $POD_IP"
 }
 END
-for token in initial_management agent; do
+[ ! -e /consul/secrets/gossip ] || echo "encrypt = \"$(secret gossip)\"" >>/consul/run/pod.hcl
+for token in initial_management agent dns; do
   [ ! -e /consul/secrets/$token ] || echo "acl { tokens { $token = \"$(secret $token)\" } }" >>/consul/run/pod.hcl
 done
 

@@ -10,31 +10,48 @@ chart.json: | {{- toPrettyJson $config | nindent 2 }}
 values.json: | {{- omit $own "snapshot_schedule" "kubernetes_sync" | toPrettyJson | nindent 2 }}
 {{- end }}
 
+{{/* Not empty if the client agents get their certificates from external servers. */}}
+{{- define "proconsul.isAutoEncrypt" -}}
+{{ if and (not .Values.server.enabled) .Values.externalServers.tls (not .Values.secrets.clientCertificate) }}true{{ end }}
+{{- end }}
+
 {{/* The configuration of an agent, as YAML. files/start.sh adds addresses and secrets. */}}
 {{- define "proconsul.config" -}}
 {{- $component := last . -}}
 {{- $isServer := ne $component "client" -}}
 {{- with first . -}}
+{{- /* With the chart's own servers, validate.yaml keeps these switches true. */ -}}
+{{- $cluster := .Values.externalServers -}}
+{{- $isAutoEncrypt := include "proconsul.isAutoEncrypt" . -}}
 datacenter: {{ quote .Values.datacenter }}
 domain: {{ quote .Values.domain }}
 data_dir: /consul/data
-retry_join: [{{ include "proconsul.name" . }}-server.{{ include "proconsul.serviceDomain" . }}]
+retry_join: {{ $cluster.hosts | default (list (printf "%s-server.%s" (include "proconsul.name" .) (include "proconsul.serviceDomain" .))) | toJson }}
 retry_interval: 5s
 # A leader hands over before it leaves, and the next Pod can take the name at its new address at
 # once. After a plain stop, gossip would refuse that address for up to a minute.
 leave_on_terminate: true
 ports:
   https: 8501
-  dns: {{ ternary 8600 -1 (and $isServer .Values.dns.enabled) }}
+  dns: {{ ternary 8600 -1 (and (eq $isServer .Values.server.enabled) .Values.dns.enabled) }}
 tls:
   defaults:
     ca_file: /consul/secrets/ca.crt
+    {{- if not $isAutoEncrypt }}
     cert_file: /consul/secrets/tls.crt
     key_file: /consul/secrets/tls.key
-    verify_outgoing: true
+    {{- end }}
+    verify_outgoing: {{ $cluster.tls }}
   # HTTPS asks for a token and no certificate, which the kubelet's probes could not show.
-  internal_rpc: { verify_incoming: true, verify_server_hostname: true }
-acl: { enabled: true, default_policy: deny, issue_agent_tokens: {{ $isServer }} }
+  internal_rpc: { verify_incoming: {{ and $cluster.tls (not $isAutoEncrypt) }}, verify_server_hostname: {{ $cluster.tls }} }
+{{- if $isAutoEncrypt }}
+{{- $service := print (include "proconsul.name" .) "-client" }}
+{{- $inNamespace := print $service "." .Release.Namespace }}
+auto_encrypt:
+  tls: true
+  dns_san: [{{ $service }}, {{ $inNamespace }}, {{ $inNamespace }}.svc, {{ $service }}.{{ include "proconsul.serviceDomain" . }}]
+{{- end }}
+acl: { enabled: {{ $cluster.acls }}, default_policy: deny, issue_agent_tokens: {{ $isServer }} }
 {{- if .Values.prometheus.enabled }}
 telemetry: { prometheus_retention_time: 1m, disable_hostname: true }
 {{- end }}
@@ -51,6 +68,9 @@ kubernetes_sync:
   namespaces: {{ toJson .Values.sync.namespaces }}
   watch_namespaces: {{ toJson .Values.sync.watchNamespaces }}
   shared_services: {{ toJson .Values.sync.sharedServices }}
+  {{- with .Values.sync.bareNameNamespaces }}
+  bare_name_namespaces: {{ toJson . }}
+  {{- end }}
 {{- end }}
 {{- if and (eq $component "server") .Values.snapshots.enabled }}
 {{- with .Values.snapshots }}

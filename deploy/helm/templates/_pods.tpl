@@ -2,13 +2,7 @@
 {{- define "proconsul.pod" -}}
 # A Service named "consul" would otherwise set variables that begin with CONSUL_.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 100
-  runAsGroup: 1000
-  fsGroup: 1000
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
+securityContext: {{ include "proconsul.withoutNulls" (first .).Values.podSecurityContext }}
 {{- with (first .).Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -25,10 +19,21 @@ imagePullSecrets:
 {{- define "proconsul.container" -}}
 image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities: { drop: [ALL] }
+securityContext: {{ include "proconsul.withoutNulls" .Values.containerSecurityContext }}
+{{- end }}
+
+{{/* The metadata of an agent's Pod. Takes (list ROOT ROLE SELECTOR FILES). */}}
+{{- define "proconsul.agentMetadata" -}}
+{{- $values := get (first .).Values (index . 1) -}}
+labels: {{- mergeOverwrite dict ((first .).Values.commonLabels | default dict) ($values.podLabels | default dict) (index . 2) (dict "proconsul/agent" (index . 1)) | toYaml | nindent 2 }}
+annotations: {{- merge (dict "checksum/config" (sha256sum (last .))) $values.podAnnotations | toYaml | nindent 2 }}
+{{- end }}
+
+{{/* Continues a list with the items of a value such as extraEnv. */}}
+{{- define "proconsul.items" -}}
+{{- range . }}
+- {{ toJson . }}
+{{- end }}
 {{- end }}
 
 {{- define "proconsul.agentContainer" -}}

@@ -1,6 +1,6 @@
 {{- if .Values.client.enabled }}
 {{- $client := .Values.client }}
-{{- $selector := merge (dict "app.kubernetes.io/component" "client") (include "proconsul.labels" . | fromYaml) }}
+{{- $selector := merge (dict "app.kubernetes.io/component" "client") (include "proconsul.selector" . | fromYaml) }}
 {{- $files := include "proconsul.configFiles" (list . "client") }}
 apiVersion: v1
 kind: ConfigMap
@@ -9,7 +9,7 @@ data: {{- $files | nindent 2 }}
 ---
 apiVersion: v1
 kind: Service
-metadata: {{- include "proconsul.metadata" (list . "client") | nindent 2 }}
+metadata: {{- include "proconsul.serviceMetadata" (list . "client") | nindent 2 }}
 spec:
   # This replaces a host port, which the Pod Security level "restricted" forbids.
   internalTrafficPolicy: Local
@@ -25,9 +25,7 @@ metadata: {{- include "proconsul.metadata" (list . "client") | nindent 2 }}
 spec:
   selector: { matchLabels: {{ toJson $selector }} }
   template:
-    metadata:
-      labels: {{- merge (dict "proconsul/agent" "client") $selector | toYaml | nindent 8 }}
-      annotations: {{- merge (dict "checksum/config" (sha256sum $files)) $client.podAnnotations | toYaml | nindent 8 }}
+    metadata: {{- include "proconsul.agentMetadata" (list . "client" $selector $files) | nindent 6 }}
     spec:
       {{- include "proconsul.pod" (list . $client) | nindent 6 }}
       automountServiceAccountToken: false
@@ -39,11 +37,22 @@ spec:
             {{- include "proconsul.agentEnv" . | nindent 12 }}
             # Under a new name, each Pod would leave a killed predecessor as a failed member.
             - { name: AGENT_NAME, value: {{ include "proconsul.name" . }}-client-$(NODE_NAME) }
+            {{- include "proconsul.items" $client.extraEnv | indent 12 }}
           volumeMounts:
             {{- include "proconsul.volumeMounts" . | nindent 12 }}
             - { name: data, mountPath: /consul/data }
+            {{- include "proconsul.items" $client.extraVolumeMounts | indent 12 }}
       volumes:
         - { name: data, emptyDir: {} }
-        {{- $secrets := dict "gossip" (list "gossip" "key") "agent" (list "clientToken" "token") "tls.crt" (list "clientCertificate" "tls.crt") "tls.key" (list "clientCertificate" "tls.key") }}
+        {{- include "proconsul.items" $client.extraVolumes | indent 8 }}
+        {{- $secrets := dict }}
+        {{- if .Values.externalServers.gossipEncryption }}{{ $_ := set $secrets "gossip" (list "gossip" "key") }}{{ end }}
+        {{- if .Values.externalServers.acls }}
+          {{- $_ := set $secrets "agent" (list "clientToken" "token") }}
+          {{- if and .Values.dns.enabled (not .Values.server.enabled) }}{{ $_ := set $secrets "dns" $secrets.agent }}{{ end }}
+        {{- end }}
+        {{- if not (include "proconsul.isAutoEncrypt" .) }}
+          {{- range list "tls.crt" "tls.key" }}{{ $_ := set $secrets . (list "clientCertificate" .) }}{{ end }}
+        {{- end }}
         {{- include "proconsul.volumes" (list . "client" $secrets) | nindent 8 }}
 {{- end }}

@@ -1,12 +1,12 @@
 {{- if .Values.prometheus.enabled }}
-{{- $metadata := merge (include "proconsul.metadata" (list . "") | fromYaml) (dict "labels" .Values.prometheus.labels) }}
-{{- $job := printf "consul/%s/%s" .Release.Namespace .Release.Name }}
+{{- $metadata := include "proconsul.commonMetadata" (list . (dict "name" (include "proconsul.name" .) "namespace" .Release.Namespace "labels" .Values.prometheus.labels)) }}
+{{- $job := list "consul" .Release.Namespace .Release.Name .Values.nameOverride | compact | join "/" }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata: {{- toYaml $metadata | nindent 2 }}
+metadata: {{- $metadata | nindent 2 }}
 spec:
   selector:
-    matchLabels: {{- include "proconsul.labels" . | nindent 6 }}
+    matchLabels: {{- include "proconsul.selector" . | nindent 6 }}
   podMetricsEndpoints:
     {{- range ternary (list "server" "client") (list "server") .Values.client.enabled }}
     - port: https
@@ -27,7 +27,7 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata: {{- toYaml $metadata | nindent 2 }}
+metadata: {{- $metadata | nindent 2 }}
 spec:
   groups:
     {{- (.Files.Get "files/alerts.yaml" | fromYaml).groups | toYaml | nindent 4 }}

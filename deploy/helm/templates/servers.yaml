@@ -2,11 +2,11 @@
 {{- $name := include "proconsul.name" . }}
 {{- $server := .Values.server }}
 {{- range $component, $replicas := dict "server" $server.replicas "replica" .Values.readReplicas }}
-{{- if $replicas }}
+{{- if and $server.enabled $replicas }}
 {{- $isVoter := eq $component "server" }}
 {{- $snapshots := ternary $.Values.snapshots (dict "s3" dict) (and $isVoter $.Values.snapshots.enabled) }}
 {{- $restore := ternary $.Values.restore dict $isVoter }}
-{{- $selector := merge (dict "app.kubernetes.io/component" $component) (include "proconsul.labels" $ | fromYaml) }}
+{{- $selector := merge (dict "app.kubernetes.io/component" $component) (include "proconsul.selector" $ | fromYaml) }}
 {{- $files := include "proconsul.configFiles" (list $ $component) }}
 ---
 apiVersion: v1
@@ -28,9 +28,7 @@ spec:
 ---
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  {{- include "proconsul.metadata" (list $ $component) | nindent 2 }}
-  annotations: { proconsul/server-name: {{ include "proconsul.serverName" $ }} }
+metadata: {{- include "proconsul.metadata" (list $ $component (dict "proconsul/server-name" (include "proconsul.serverName" $))) | nindent 2 }}
 spec:
   replicas: {{ $replicas }}
   serviceName: {{ $name }}-server
@@ -38,9 +36,7 @@ spec:
   podManagementPolicy: Parallel
   selector: { matchLabels: {{ toJson $selector }} }
   template:
-    metadata:
-      labels: {{- merge (dict "proconsul/agent" "server") $selector | toYaml | nindent 8 }}
-      annotations: {{- merge (dict "checksum/config" (sha256sum $files)) $server.podAnnotations | toYaml | nindent 8 }}
+    metadata: {{- include "proconsul.agentMetadata" (list $ "server" $selector $files) | nindent 6 }}
     spec:
       {{- include "proconsul.pod" (list $ $server) | nindent 6 }}
       {{- if $isVoter }}
@@ -78,6 +74,7 @@ spec:
             {{- include "proconsul.serversEnv" $ | nindent 12 }}
             - { name: RESTORE_FILE, value: {{ ternary "/tmp/restore.snap" (print "/consul/restore/" $restore.file) (empty $restore.claim) | quote }} }
             {{- end }}
+            {{- include "proconsul.items" $server.extraEnv | indent 12 }}
           volumeMounts:
             {{- include "proconsul.volumeMounts" $ | nindent 12 }}
             - { name: data, mountPath: /consul/data }
@@ -89,6 +86,7 @@ spec:
             {{- if $restore.claim }}
             - { name: {{ ternary "snapshots" "restore" $sharesClaim }}, mountPath: /consul/restore, readOnly: true }
             {{- end }}
+            {{- include "proconsul.items" $server.extraVolumeMounts | indent 12 }}
       volumes:
         {{- $secrets := dict "gossip" (list "gossip" "key") "tls.crt" (list "serverCertificate" "tls.crt") "tls.key" (list "serverCertificate" "tls.key") }}
         {{- if $isVoter }}{{ $_ := set $secrets "initial_management" (list "managementToken" "token") }}{{ end }}
@@ -102,6 +100,7 @@ spec:
         {{- if and $restore.claim (not $sharesClaim) }}
         - { name: restore, persistentVolumeClaim: { claimName: {{ quote $restore.claim }}, readOnly: true } }
         {{- end }}
+        {{- include "proconsul.items" $server.extraVolumes | indent 8 }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

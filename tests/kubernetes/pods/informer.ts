@@ -7,6 +7,10 @@ import type { ApiObject, Resources } from "./objects.ts";
 
 const retryMillis = 500;
 type Resource = keyof Resources;
+const groupPaths: Partial<Record<Resource, string>> = {
+  endpointslices: "/apis/discovery.k8s.io",
+  networkpolicies: "/apis/networking.k8s.io",
+};
 
 export class Informer {
   /** Emits "change" after each change of any object. */
@@ -29,7 +33,7 @@ export class Informer {
 
   /** Runs until {@link stop}. */
   async watch(resource: Resource, onChange: () => void): Promise<void> {
-    const path = `${resource === "endpointslices" ? "/apis/discovery.k8s.io" : "/api"}/v1/${resource}`;
+    const path = `${groupPaths[resource] ?? "/api"}/v1/${resource}`;
     for await (const objects of this.#versions(path)) {
       if (this.#isStopped) return;
       this.#objects.set(resource, objects);

@@ -9,6 +9,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { serviceNetwork } from "../control-plane.ts";
 import type { Informer } from "./informer.ts";
+import { policyRules } from "./network-policies.ts";
 import type { Pod, Resources } from "./objects.ts";
 
 export const gatewayAddress = "10.0.0.1";
@@ -32,6 +33,7 @@ export class PodNetwork {
   readonly #nodes: readonly string[];
   readonly #hostPortRules = new Map<string, readonly string[]>();
   #serviceRules: readonly string[] = [];
+  #policyRules: readonly string[] = [];
   #appliedRules = "";
   #sandboxCount = 0;
 
@@ -94,14 +96,20 @@ export class PodNetwork {
     this.#applyRules();
   }
 
+  enforcePolicies(informer: Informer): void {
+    this.#policyRules = policyRules(informer);
+    this.#applyRules();
+  }
+
   remove(): void {
     ip("link delete nodes");
   }
 
   #applyRules(): void {
     const translate = [...this.#serviceRules, ...this.#hostPortRules.values()].flat();
-    if (translate.join() === this.#appliedRules) return;
-    this.#appliedRules = translate.join();
+    const current = [...translate, ...this.#policyRules].join();
+    if (current === this.#appliedRules) return;
+    this.#appliedRules = current;
     const unserved = `ip daddr ${serviceNetwork.range} ip daddr != ${dnsAddress}`;
     const refuse = [`${unserved} reject with tcp reset`, `${unserved} reject`];
     // A Pod that reaches itself through a Service would drop packets from its own address.
@@ -110,7 +118,7 @@ export class PodNetwork {
       "nat hook prerouting priority -100": translate,
       "nat hook output priority -100": translate,
       "nat hook postrouting priority 100": hairpin,
-      "filter hook forward priority 0": refuse,
+      "filter hook forward priority 0": [...refuse, ...this.#policyRules],
       "filter hook output priority 0": refuse,
     }).map(([type, rules], at) => `chain c${at} { type ${type};\n${rules.join("\n")}\n}\n`);
     execFileSync("nft", [`add table ip pods; flush table ip pods; table ip pods {\n${chains.join("")}}`]);

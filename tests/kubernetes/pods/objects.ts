@@ -26,7 +26,7 @@ export interface Pod extends ApiObject {
     containers: ContainerSpec[];
     volumes?: Volume[];
   };
-  status: { phase: string };
+  status: { phase: string; podIP?: string };
 }
 
 interface SecurityContext {
@@ -97,9 +97,28 @@ export interface Volume extends Projection {
   projected?: { defaultMode: number; sources: Projection[] };
 }
 
+export interface Selector {
+  matchLabels?: Strings;
+  matchExpressions?: unknown;
+}
+
+export interface Peer {
+  podSelector?: Selector;
+  namespaceSelector?: Selector;
+  ipBlock?: { cidr: string; except?: string[] };
+}
+
 /** The objects that are watched, by the name of their resource. */
 export interface Resources {
   pods: Pod;
+  namespaces: ApiObject;
+  networkpolicies: ApiObject & {
+    spec: {
+      podSelector: Selector;
+      policyTypes: string[];
+      ingress?: { from?: Peer[]; ports?: { port: number; protocol: string }[] }[];
+    };
+  };
   secrets: ApiObject & { data?: Strings };
   configmaps: ApiObject & { data?: Strings; binaryData?: Strings };
   persistentvolumeclaims: ApiObject & {

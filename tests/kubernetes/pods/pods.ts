@@ -96,6 +96,13 @@ export class Cluster {
     return run("bash", ["-ec", `${kubectl}\n${script}`], { env, cwd: root });
   }
 
+  /** Like {@link shell}, but resolves with the standard output, and rejects if the script fails. */
+  async output(script: string): Promise<string> {
+    const { code, stdout, stderr } = await this.shell(`set -o pipefail\n${script}`);
+    if (code !== 0) throw new Error(`the script ended with code ${code}:\n${script}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
   /** The output of all containers of the latest Pod with this name, even if it was deleted. */
   logs(pod: string): string {
     return readFileSync(join(this.#latest(pod).context.folder, "log"), "utf8");
@@ -220,7 +227,13 @@ export class Cluster {
     const updateVolumes = () => {
       for (const pod of this.#pods) pod.updateVolumes();
     };
-    void informer.watch("pods", () => this.#syncPods());
+    const enforcePolicies = () => this.#network.enforcePolicies(informer);
+    void informer.watch("pods", () => {
+      this.#syncPods();
+      enforcePolicies();
+    });
+    void informer.watch("namespaces", enforcePolicies);
+    void informer.watch("networkpolicies", enforcePolicies);
     void informer.watch("secrets", updateVolumes);
     void informer.watch("configmaps", updateVolumes);
     void informer.watch("services", () => this.#network.routeServices(informer));
