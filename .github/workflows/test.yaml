@@ -62,6 +62,11 @@ jobs:
           persist-credentials: false
       - name: Let root read the runner's clone
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      # The tests install Helm and MinIO with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: scripts/test --all
 
   audit:

@@ -39,6 +39,11 @@ export function findMinio(): Found {
   return findAmongPeers(["minio/bin/minio"], "MinIO is not there (scripts/minio brings it)");
 }
 
+/** Like {@link findPeer}, for the program that renders the chart. */
+export function findHelm(): Found {
+  return findAmongPeers(["kubernetes/bin/helm"], "Helm is not there (scripts/kubernetes --helm brings it)");
+}
+
 /** Like {@link findPeer}, for the program that checks the rules of Prometheus. */
 export function findPromtool(): Found {
   return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/promtool brings it)");
