@@ -168,9 +168,9 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
       const workload = find(manifests, component === "client" ? "DaemonSet" : "StatefulSet", name);
       const { flags, config } = await startAgent(workload, find(manifests, "ConfigMap", name));
       assert.match(flags, /^agent -config-file=run\/pod.hcl( -config-file=config\/\w+\.json){2,3}$/);
-      const expected = `node_name = "pod-0" node_meta { k8s-node = "node" } bind_addr = "192.0.2.1"
+      const expected = `encrypt = "gossip" node_name = "pod-0" node_meta { k8s-node = "node" } bind_addr = "192.0.2.1"
         addresses { http = "127.0.0.1" https = "127.0.0.1 192.0.2.1" dns = "127.0.0.1 192.0.2.1" }
-        encrypt = "gossip" ${token && `acl { tokens { ${token} = "${token}" } }`}`;
+        acl { tokens { ${token && `${token} = "${token}"`} } }`;
       assert.equal(config, expected.replace(/\s+/g, " ").trim());
     }
   });

@@ -4,7 +4,9 @@ umask 077
 
 # Secrets go into a file in memory, because all users of a node can read a command line.
 secret() { tr -d '[:space:]' <"/consul/secrets/$1"; }
+setting() { [ ! -e "/consul/secrets/$2" ] || echo "$1 = \"$(secret "$2")\""; } # KEY SECRET
 cat >/consul/run/pod.hcl <<END
+$(setting encrypt gossip)
 node_name = "$(echo "${AGENT_NAME:-$POD_NAME}" | tr . -)"
 node_meta { k8s-node = "$NODE_NAME" }
 bind_addr = "$POD_IP"
@@ -13,11 +15,12 @@ addresses {
   https = "127.0.0.1 $POD_IP"
   dns   = "127.0.0.1 $POD_IP"
 }
+acl {
+  tokens {
+    $(for token in initial_management agent dns; do setting $token $token; done)
+  }
+}
 END
-[ ! -e /consul/secrets/gossip ] || echo "encrypt = \"$(secret gossip)\"" >>/consul/run/pod.hcl
-for token in initial_management agent dns; do
-  [ ! -e /consul/secrets/$token ] || echo "acl { tokens { $token = \"$(secret $token)\" } }" >>/consul/run/pod.hcl
-done
 
 # A server that joins a running cluster needs no snapshot, which may be gone by then.
 if [ -n "${RESTORE_FILE:-}" ] &&
