@@ -98,7 +98,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     await follow("helm install");
     await follow("get secret");
     writeFileSync(join(folder, "values.yaml"), guide.take("values.yaml"));
-    await follow("helm upgrade");
+    await follow("--values values.yaml");
     await cluster.configureDns(await follow("get service"));
     await follow("web.service.consul");
   });
