@@ -90,7 +90,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     cluster = await Cluster.start({ nodeCount: 2 });
     release = new Release(cluster);
     await release.createNamespace();
-    symlinkSync(join(root, "scripts"), join(folder, "scripts"));
+    symlinkSync(join(root, "deploy"), join(folder, "deploy"));
   });
   after(() => cluster.stop());
 
@@ -98,7 +98,7 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
     await follow("helm install");
     await follow("get secret");
     writeFileSync(join(folder, "values.yaml"), guide.take("values.yaml"));
-    await follow("helm upgrade");
+    await follow("--values values.yaml");
     await cluster.configureDns(await follow("get service"));
     await follow("web-default.service.consul");
   });
@@ -255,8 +255,9 @@ server: { config: { snapshot_schedule: { s3: { allow_http: true } } } }`);
   });
 
   it("the tests run every listing of the guide to Kubernetes", () => {
-    // chart.test.ts runs this one.
-    guide.take("peers.json");
+    // The files chart*.test.ts run these, and tests/targets/chart.test.ts runs the last one.
+    for (const text of ["peers.json", "helm template", "consul keyring", "externalServers:", "ingress:", "runAsUser:"])
+      guide.take(text);
     guide.assertAllTaken();
   });
 });
