@@ -45,7 +45,7 @@ export function updateOutageOnRemoval(tables: Tables, index: LogIndex, instance:
     .rows()
     .toSorted((a, b) => a.modifyIndex - b.modifyIndex)
     .map((row) => row.service);
-  const kept = finish(chooseFairly(names.toReversed(), protectedSlots));
+  const kept = finish(chooseFairly(names, protectedSlots));
   for (const name of names.filter((one) => !kept.has(one)).slice(0, forgottenAtOnce)) endOutage(tables, index, name);
 }
 

@@ -4,12 +4,15 @@
  * prefix, and those of a Kubernetes namespace a common suffix.
  */
 import { foldCase } from "../../types/names.ts";
-import { type Steps, visitAll } from "../../types/steps.ts";
+import { rowsBetweenPauses, sortInSteps, type Steps, visitAll } from "../../types/steps.ts";
 
 interface Keyed {
   readonly name: string;
   readonly key: string;
 }
+
+/** A range of sorted keys, whose first `depth` characters are equal. */
+type Group = Record<"from" | "to" | "depth", number>;
 
 /**
  * Returns between `slots` and twice as many of the names, or all. Beside any number of names with
@@ -21,7 +24,8 @@ export function* chooseFairly(names: readonly string[], slots: number): Steps<Re
   for (const keyOf of [(name: string) => name, (name: string) => `${suffixOf(name)} ${name}`]) {
     const keyed: Keyed[] = [];
     yield* visitAll(names, (name) => keyed.push({ name, key: keyOf(foldCase(name)) }));
-    for (const { name } of yield* divide(keyed, { slots, depth: 0 })) chosen.add(name);
+    const sorted = yield* sortInSteps(keyed, (a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
+    for (const { name } of yield* divide(sorted, { from: 0, to: sorted.length, depth: 0 }, slots)) chosen.add(name);
   }
   return chosen;
 }
@@ -31,16 +35,29 @@ function suffixOf(name: string): string {
   return name.slice(name.includes("--") ? name.indexOf("--") : name.lastIndexOf("-"));
 }
 
-/** Max-min fairness among the characters at `depth`: a small group leaves its rest to others. */
-function* divide(items: readonly Keyed[], { slots, depth }: Record<"slots" | "depth", number>): Steps<readonly Keyed[]> {
-  if (items.length <= slots || slots === 0) return items.slice(0, slots);
-  const byCharacter = new Map<string | undefined, Keyed[]>();
-  yield* visitAll(items, (item) => byCharacter.get(item.key[depth])?.push(item) ?? byCharacter.set(item.key[depth], [item]));
-  const groups = [...byCharacter].sort(([, a], [, b]) => a.length - b.length);
+/**
+ * Max-min fairness among the characters at which the keys first differ: a small group leaves its
+ * rest to others. A group is a range of `sorted`, so that no level copies or visits all names.
+ */
+function* divide(sorted: readonly Keyed[], { from, to, depth }: Group, slots: number): Steps<readonly Keyed[]> {
+  const keyAt = (at: number) => (sorted[at] as Keyed).key;
+  if (to - from <= slots || slots <= 1 || keyAt(from) === keyAt(to - 1)) return sorted.slice(from, Math.min(to, from + slots));
+  while (keyAt(from)[depth] === keyAt(to - 1)[depth]) depth++;
+  const groups: Group[] = [];
+  for (let first = from; first < to; ) {
+    let [low, high] = [first + 1, to];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (keyAt(middle)[depth] === keyAt(first)[depth]) low = middle + 1;
+      else high = middle;
+    }
+    if (groups.push({ from: first, to: low, depth: depth + 1 }) % rowsBetweenPauses === 0) yield;
+    first = low;
+  }
   const chosen: Keyed[] = [];
-  for (const [at, [character, group]] of groups.entries()) {
-    const share = Math.ceil((slots - chosen.length) / (groups.length - at));
-    chosen.push(...(character === undefined ? group.slice(0, share) : yield* divide(group, { slots: share, depth: depth + 1 })));
+  for (const [at, group] of (yield* sortInSteps(groups, (a, b) => a.to - a.from - (b.to - b.from))).entries()) {
+    if (chosen.length === slots) break;
+    chosen.push(...(yield* divide(sorted, group, Math.ceil((slots - chosen.length) / (groups.length - at)))));
   }
   yield;
   return chosen;

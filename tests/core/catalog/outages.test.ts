@@ -3,6 +3,7 @@ import { createMetrics } from "../../../adapters/shared/metrics.ts";
 import { defaultMetricsSettings } from "../../../adapters/shared/metric-names.ts";
 import { createServiceGaugeEmitter } from "../../../core/agent/server/service-gauges.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import { chooseFairly } from "../../../core/catalog/health/fair-share.ts";
 import type { Command, DeregisterCommand } from "../../../core/catalog/model/commands.ts";
 import type { CheckFields, CheckStatus, ServiceFields } from "../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -88,6 +89,17 @@ describe("outages", () => {
     play("failNode, reap");
     assert.ok(outages().length > 900 && outages().length <= 1000);
     assert.ok(outages().includes("web"));
+  });
+
+  it("the choice among many names takes no more steps if they have a long common prefix", () => {
+    const stepsWith = (prefix: string) =>
+      [
+        ...chooseFairly(
+          Array.from({ length: 5000 }, (_, at) => `${prefix}${at}`),
+          400,
+        ),
+      ].length;
+    assert.equal(stepsWith("w".repeat(250)), stepsWith("w"));
   });
 
   it("a catalog snapshot keeps an outage with the time of the failure", () => {
