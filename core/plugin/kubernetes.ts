@@ -13,6 +13,8 @@ export interface KubernetesCollection {
   readonly resource: string;
   /** Undefined for all namespaces. */
   readonly namespace: string | undefined;
+  /** The API server leaves out their objects. */
+  readonly excludedNamespaces?: readonly string[];
 }
 
 /**

@@ -5,7 +5,8 @@
  *     ▲────────┴── any failure, such as an expired version
  *
  * A namespace that exceeds its quota loses its copy, and gets a list and watch of its own, which
- * starts again until the namespace fits. The watch of the whole cluster ignores it from then on.
+ * starts again until the namespace fits. The watch of the whole cluster ignores it from then on,
+ * and the next list leaves it out, because with enough objects that list would never end.
  */
 import type { Cancel, Json, KubernetesClient, KubernetesCollection, Logger, Millis, Runtime } from "../../core/plugin/mod.ts";
 import { abortWith, CancelSource, messageOf, pause, randomBetween, type StringMap } from "../../core/plugin/mod.ts";
@@ -43,7 +44,7 @@ export interface InformerContext {
   readonly openClient: (collection: KubernetesCollection, cancel: Cancel) => Promise<KubernetesClient>;
 }
 
-interface InformerOptions<Item> extends InformerContext, Omit<KubernetesCollection, "namespace"> {
+interface InformerOptions<Item> extends InformerContext, Omit<KubernetesCollection, "namespace" | "excludedNamespaces"> {
   /** Empty for the whole cluster. */
   readonly namespaces: readonly string[];
   readonly quota: number;
@@ -100,7 +101,7 @@ export class Informer<Item extends Cached> {
 
   /** Replaces the watch of the namespace, if it has one. */
   async #run(namespace: string | undefined, firstDelay: Millis): Promise<void> {
-    const { runtime, logger, openClient, kubeconfig, apiVersion, resource, onListed } = this.#options;
+    const { runtime, logger, openClient, kubeconfig, apiVersion, resource, quota, onListed } = this.#options;
     const cancel = new CancelSource();
     const detach = abortWith(this.#options.cancel, cancel);
     const watch = { cancel, isCurrent: false };
@@ -111,9 +112,20 @@ export class Informer<Item extends Cached> {
     if (firstDelay > 0) await pause(runtime.clock, firstDelay, cancel);
     for (let delay = retryFirst; !cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
       try {
-        const client = await openClient({ kubeconfig, apiVersion, resource, namespace }, cancel);
+        const others = namespace === undefined ? [...this.#watches.keys()].filter((one) => one !== undefined) : [];
+        const excludedNamespaces = others.slice(0, addedWatchesMax);
+        const client = await openClient({ kubeconfig, apiVersion, resource, namespace, excludedNamespaces }, cancel);
         for (const one of this.#copies.keys()) if (this.#watchOf(one) === watch) this.#drop(one);
-        let version = await client.list(visit);
+        const counts = new Map<string, number>();
+        let version = await client.list((object) => {
+          visit(object);
+          if (namespace !== undefined) return;
+          // Objects that are not kept lengthen the list, too. A list of their own accepts them.
+          const one = (object as unknown as KubernetesObject).metadata.namespace;
+          const count = (counts.get(one) ?? 0) + 1;
+          counts.set(one, count);
+          if (count > quota && !this.#watches.has(one)) this.#halt(one, `it has more than ${quota} objects`);
+        });
         if (cancel.aborted) break;
         logger.log("info", "Watching Kubernetes", fields);
         watch.isCurrent = true;

@@ -11,6 +11,8 @@ import { dnsLabelRule, isDnsLabel, type Settings } from "./settings.ts";
 const prefix = "consul.hashicorp.com/service-";
 /** Every instance repeats the annotations of its Service. */
 const annotationsLengthMax = 4096;
+/** So many characters count like a further Service. As short tags, they take 2 KB of memory. */
+const annotationsLengthPerEntry = 128;
 /** With the sync's own pairs, these two stay below the catalog's limit of 64. */
 const [metaPairsMax, portPairsMax] = [32, 16];
 const podNamePattern = /^[a-z0-9.-]{1,253}$/;
@@ -63,22 +65,25 @@ export function readService(object: ServiceObject, settings: Settings): Service 
   const { namespace, name, annotations } = object.metadata;
   const { namespaces } = settings;
   const given = annotations?.[`${prefix}sync`];
-  const common = { serviceKey: `${namespace}/${name}`, size: 1, isAnnotated: given !== undefined };
+  const length = pairsAfter(prefix, annotations ?? {})
+    .flat()
+    .join("").length;
+  const size = 1 + Math.floor(Math.min(length, annotationsLengthMax) / annotationsLengthPerEntry);
+  const common = { serviceKey: `${namespace}/${name}`, size, isAnnotated: given !== undefined };
   try {
     const isSynced = parseBool(given ?? String(namespaces.includes("*") || namespaces.includes(namespace)));
     if ("error" in isSynced) throwInvalid("sync", 'must be "true" or "false"');
     if (!isSynced.value) return undefined;
-    return object.spec?.type === "ExternalName" ? common : { ...common, template: readTemplate(object, settings) };
+    if (object.spec?.type === "ExternalName") return common;
+    if (length > annotationsLengthMax) throwInvalid("*", `must have at most ${annotationsLengthMax} characters together`);
+    return { ...common, template: readTemplate(object, settings) };
   } catch (error) {
     return { ...common, error: messageOf(error) };
   }
 }
 
 function readTemplate({ metadata, spec }: ServiceObject, settings: Settings): Template {
-  const pairs = pairsAfter(prefix, metadata.annotations ?? {});
-  if (pairs.flat().join("").length > annotationsLengthMax)
-    throwInvalid("*", `must have at most ${annotationsLengthMax} characters together`);
-  const given = Object.fromEntries(pairs);
+  const given = Object.fromEntries(pairsAfter(prefix, metadata.annotations ?? {}));
   const name = given.name?.trim() ?? defaultName(settings, metadata);
   if (given.name !== undefined && !isDnsLabel(name)) throwInvalid("name", `must be ${dnsLabelRule}`);
   const portNames = spec?.ports?.map((port) => port.name ?? "") ?? [];

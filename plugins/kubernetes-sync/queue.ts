@@ -1,6 +1,12 @@
 /** The Services to compare, each once. Namespaces take turns, so that none starves the others. */
+import type { Millis } from "../../core/plugin/mod.ts";
+
+/** With one Service in each turn, every small one would wait for a huge one of another tenant. */
+const timeSlice: Millis = 250;
+
 export class ServiceQueue {
   readonly #byNamespace = new Map<string, Set<string>>();
+  #turn: { readonly namespace: string; readonly endsAt: Millis } | undefined;
 
   get isEmpty(): boolean {
     return this.#byNamespace.size === 0;
@@ -11,12 +17,19 @@ export class ServiceQueue {
     this.#byNamespace.set(namespace, (this.#byNamespace.get(namespace) ?? new Set<string>()).add(key));
   }
 
-  take(): string | undefined {
+  take(now: Millis): string | undefined {
+    if (this.#turn !== undefined && now >= this.#turn.endsAt) {
+      const { namespace } = this.#turn;
+      const rest = this.#byNamespace.get(namespace);
+      this.#byNamespace.delete(namespace);
+      if (rest !== undefined) this.#byNamespace.set(namespace, rest);
+      this.#turn = undefined;
+    }
     for (const [namespace, keys] of this.#byNamespace) {
+      if (this.#turn?.namespace !== namespace) this.#turn = { namespace, endsAt: now + timeSlice };
       const [key] = keys;
       keys.delete(key as string);
-      this.#byNamespace.delete(namespace);
-      if (keys.size > 0) this.#byNamespace.set(namespace, keys);
+      if (keys.size === 0) this.#byNamespace.delete(namespace);
       return key;
     }
     return undefined;

@@ -56,6 +56,7 @@ export function* desiredInstances(
   const weights = { passing: template.weight, warning: 1 };
   const families = { IPv4: new Map<string, Desired>(), IPv6: new Map<string, Desired>() };
   for (const slice of slices) {
+    yield;
     if (slice.family === "FQDN") continue;
     const ports = portsOf(slice, template.port);
     const common = { ...template.meta, ...slice.meta, ...source };

@@ -23,6 +23,8 @@ const resyncInterval: Millis = 10_000;
 const gaugeInterval: Millis = 5000;
 /** A transaction has at most 128 operations. */
 const instancesPerTxnMax = 64;
+/** A plan takes up to 3 KB for each endpoint, and all other Services wait for its writes. */
+const entriesPerServiceMax = 20_000;
 const services = { apiVersion: "v1", resource: "services", quota: 10_000 };
 const slices = { apiVersion: "discovery.k8s.io/v1", resource: "endpointslices", quota: 200_000 };
 
@@ -101,7 +103,11 @@ export class Sync {
     const { runtime, logger, cancel } = this.#options;
     while (!cancel.aborted) {
       try {
-        if (this.#isResyncDue()) await this.#write(await inTurns(runtime.clock, this.#resync()));
+        if (this.#isResyncDue()) {
+          await this.#write(await inTurns(runtime.clock, this.#resync()));
+          // The interval begins now, because a long resync would leave no time for the queue.
+          if (this.#resyncAt > 0) this.#resyncAt = runtime.clock.monotonic() + resyncInterval;
+        }
         await this.#claimNode();
         const plan = await inTurns(runtime.clock, this.#nextPlan());
         this.#hasFailed = false;
@@ -152,7 +158,8 @@ export class Sync {
 
   /** Takes Services from the queue until one needs a write, or a resync is due. */
   *#nextPlan(): Steps<Plan | undefined> {
-    for (let key = this.#queue.take(); key !== undefined; key = this.#queue.take()) {
+    const take = () => this.#queue.take(this.#options.runtime.clock.monotonic());
+    for (let key = take(); key !== undefined; key = take()) {
       const plan = yield* this.#plan(key);
       if (plan && (plan.lastFailed || plan.updates.length + plan.statuses.length + plan.removals.length > 0)) return plan;
       this.#report(key, plan?.notice);
@@ -224,6 +231,10 @@ export class Sync {
     if (template !== undefined) names.add(foldCase(template.name));
     if (names.size > 0) this.#names.set(key, names);
     else this.#names.delete(key);
+    if (template !== undefined && ownSlices.reduce((sum, { size }) => sum + size, 0) > entriesPerServiceMax) {
+      const reason = `it has more than ${entriesPerServiceMax} slices, endpoints and ports. Divide it into several Services`;
+      return { key, notice: failureOf(reason), updates: [], statuses: [], removals: [], lastFailed: undefined };
+    }
     const desired = template === undefined ? new Map() : yield* desiredInstances(key, template, ownSlices, held);
     const diff = yield* diffInstances(this.#options.settings.nodeName, held, desired, template !== undefined);
     const skipped = service && desired.size === 0 ? explainSkip(service, ownSlices) : undefined;

@@ -89,6 +89,21 @@ describe("the Kubernetes client at a real API server", { skip }, () => {
     assert.equal(seen, 70);
   });
 
+  it("the Kubernetes client leaves excluded namespaces out of its list and its watch", async () => {
+    const [seen, stop] = [new Set<string>(), new AbortController()];
+    const collection = { kubeconfig: plane.kubeconfig, apiVersion: "v1", resource: "services", namespace: undefined };
+    const client = kubernetesClient(
+      { runtime, signal: stop.signal },
+      { ...collection, excludedNamespaces: ["default", "other"] },
+    );
+    const visit = (object: unknown) => seen.add((object as { metadata: { namespace: string } }).metadata.namespace);
+    const version = await client.list(visit);
+    for (const namespace of ["default", "kube-public"])
+      await plane.kubectl("create", "service", "clusterip", "web", "--clusterip=None", "-n", namespace);
+    await client.watch(version, (object) => visit(object).has("kube-public") && stop.abort()).catch(() => {});
+    assert.deepEqual([...seen], ["kube-public"]);
+  });
+
   it("a Kubernetes watch rejects a version that has expired", async () => {
     const version = await clientOf("default").list(() => {});
     await createLarge("default", "missed");

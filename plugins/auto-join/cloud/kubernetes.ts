@@ -28,11 +28,12 @@ const watchBytesMax = 64 * 1024 * 1024;
 const newline = 0x0a;
 
 export function kubernetesClient(caller: FetchContext, collection: KubernetesCollection): KubernetesClient {
+  const fieldSelector = collection.excludedNamespaces?.map((name) => `metadata.namespace!=${name}`).join() || undefined;
   return {
     async list(visit) {
       const request = await collectionRequest(caller, collection);
       let version: string | undefined;
-      const read = pageReader(caller, request, {}, (page) => {
+      const read = pageReader(caller, request, { fieldSelector }, (page) => {
         version = versionOf(page);
       });
       const pick = (object: Json) => {
@@ -58,7 +59,7 @@ export function kubernetesClient(caller: FetchContext, collection: KubernetesCol
       const query = { watch: "true", resourceVersion: from, allowWatchBookmarks: "true", timeoutSeconds: watchSeconds };
       await fetchBytes(caller, {
         ...request,
-        url: urlOf(request.url, [], query),
+        url: urlOf(request.url, [], { ...query, fieldSelector }),
         timeout: watchTimeout,
         bytesMax: watchBytesMax,
         receive,

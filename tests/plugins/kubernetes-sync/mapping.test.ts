@@ -72,6 +72,16 @@ describe("the instances of a Kubernetes Service", () => {
     assert.deepEqual([portsOf("p10", 1), portsOf("7", 2)], [undefined, undefined]);
   });
 
+  it("a Kubernetes Service counts towards the quota once more for each 128 characters of annotations", () => {
+    const sizeOf = (length: number) => readService(service(key, { tags: "a".repeat(length) }), settingsOf())?.size;
+    assert.deepEqual([100, 128, 4000, 200_000].map(sizeOf), [1, 2, 32, 33]);
+  });
+
+  it("the sync pauses between slices that have no endpoints", () => {
+    const slices = Array.from({ length: 1000 }, () => readSlice(slice(key, []))!);
+    assert.ok([...desiredInstances(key, readService(service(key), settingsOf())!.template!, slices, new Map())].length >= 1000);
+  });
+
   it("a synced instance keeps its port while its slice lacks the port's new name", () => {
     const renamed = service(key, {}, { ports: [{ name: "web" }] });
     const row = { ...instancesOf(service(key), [one])[0]!.service, node: "k8s-sync", modifyIndex: 1 };
@@ -156,10 +166,10 @@ describe("the name of a Kubernetes Service", () => {
 
 it("the sync's queue lets namespaces take turns, and holds each Service once", () => {
   const queue = new ServiceQueue();
-  for (const one of ["busy/a", "busy/b", "busy/a", "busy/c", "calm/a"]) queue.add(one);
+  for (const one of ["busy/a", "busy/b", "busy/a", "busy/c", "calm/a", "calm/b"]) queue.add(one);
   assert.deepEqual(
-    Array.from({ length: 5 }, () => queue.take()),
-    ["busy/a", "calm/a", "busy/b", "busy/c", undefined],
+    [0, 1000, 1001, 1002, 2000, 2001].map((now) => queue.take(now)),
+    ["busy/a", "calm/a", "calm/b", "busy/b", "busy/c", undefined],
   );
 });
 

@@ -1,0 +1,147 @@
+/** The leader's loop with a real catalog, in virtual time. A write takes 100 ms. */
+import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import type { ServerContext } from "../../../core/agent/extension.ts";
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import { CancelSource, type Json, pause, type Runtime } from "../../../core/plugin/mod.ts";
+import type { InformerContext } from "../../../plugins/kubernetes-sync/informer.ts";
+import { parseSettings } from "../../../plugins/kubernetes-sync/settings.ts";
+import { Sync } from "../../../plugins/kubernetes-sync/sync.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { registration, serviceFields } from "../../support/registration.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+import { service, slice } from "./objects.ts";
+
+/** Each call of `lead` starts a new leadership, for which the API server has no objects. */
+function setUp() {
+  const [catalog, clock, logged] = [new Catalog(), new VirtualClock(), [] as string[]];
+  const watchers = new Map<string, (object: Json, isDeleted: boolean) => void>();
+  const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  let cancel = new CancelSource();
+  const write = (command: Command) => pause(clock, 100, cancel).then(() => apply(command));
+  const server = { catalogReader: catalog, store: { write, now: () => clock.wall() } } as unknown as ServerContext;
+  const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) } as unknown as InformerContext["logger"];
+  async function lead(block: object = {}, { isApiAway = false } = {}): Promise<void> {
+    cancel.abort();
+    cancel = new CancelSource();
+    const openClient: InformerContext["openClient"] = async ({ resource }) => ({
+      list: () => (isApiAway ? new Promise(() => {}) : Promise.resolve("1")),
+      watch: (_version, visit) => new Promise(() => watchers.set(resource, visit)),
+    });
+    const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
+    const runtime = { clock, metrics: createMetrics(clock) } as unknown as Runtime;
+    void new Sync({ settings, server, runtime, logger, cancel, datacenter: "dc1", openClient }).run();
+    await clock.advance(0);
+    await clock.advance(1000);
+  }
+  const send = (object: object, isDeleted = false) =>
+    watchers.get("spec" in object ? "services" : "endpointslices")!(object as Json, isDeleted);
+  function deploy(key: string, addresses: readonly string[], annotations = {}): void {
+    for (const object of [service(key, annotations), slice(key, addresses)]) send(object);
+  }
+  const addressesOf = (name: string) =>
+    catalog
+      .evaluate<"checkedInstances">({ kind: "checkedInstances", service: name, passingOnly: false })
+      .result.map(({ service }) => service.address);
+  async function pass(time: number): Promise<void> {
+    await clock.advance(0);
+    await clock.advance(time);
+  }
+  return { catalog, clock, logged, apply, lead, send, deploy, addressesOf, pass };
+}
+
+const manyAddresses = (length: number) => Array.from({ length }, (_, at) => `10.1.${at >> 8}.${at & 255}`);
+
+describe("the loop of the Kubernetes sync", () => {
+  it("the sync writes several small Services of a namespace for each large one of another", async () => {
+    const { lead, deploy, addressesOf, pass } = setUp();
+    await lead();
+    for (const name of ["a", "b", "c"]) deploy(`greedy/${name}`, manyAddresses(640));
+    for (const name of ["a", "b", "c"]) deploy(`modest/${name}`, ["10.0.0.1"]);
+    await pass(1350);
+    assert.deepEqual([addressesOf("c-modest"), addressesOf("b-greedy")], [["10.0.0.1"], []]);
+  });
+
+  it("the sync goes on with its queue although a resync takes longer than its interval", async () => {
+    const { catalog, clock, lead, deploy, addressesOf, pass } = setUp();
+    await lead();
+    const evaluateLong = catalog.evaluateLong.bind(catalog);
+    let resyncs = 0;
+    catalog.evaluateLong = (query) => {
+      if (query.kind === "nodeServices") {
+        resyncs++;
+        clock.skip(11_000);
+      }
+      return evaluateLong(query);
+    };
+    await pass(8950);
+    for (const name of ["a", "b", "c", "d"]) deploy(`shop/${name}`, ["10.0.0.1"]);
+    await pass(12_000);
+    assert.deepEqual([addressesOf("d-shop"), resyncs], [["10.0.0.1"], 1]);
+  });
+
+  it("a Service with over 20,000 slices, endpoints and ports keeps its instances until it is deleted", async () => {
+    const { logged, lead, send, deploy, addressesOf, pass } = setUp();
+    await lead();
+    deploy("shop/web", ["10.0.0.1"]);
+    await pass(1000);
+    send(slice("shop/web", manyAddresses(20_000), { suffix: 1 }));
+    deploy("shop/db", ["10.0.0.2"]);
+    await pass(1000);
+    assert.deepEqual([addressesOf("web-shop"), addressesOf("db-shop")], [["10.0.0.1"], ["10.0.0.2"]]);
+    assert.match(logged.join(), /Cannot sync.*shop\/web.*more than 20000/);
+    send(service("shop/web"), true);
+    await pass(1000);
+    assert.deepEqual(addressesOf("web-shop"), []);
+  });
+
+  it("the sync refuses a Service the name of another namespace", async () => {
+    const { lead, deploy, addressesOf, pass } = setUp();
+    await lead();
+    deploy("staging/web", ["10.6.6.6"], { name: "web-prod" });
+    deploy("prod/web", ["10.0.0.1"]);
+    await pass(1000);
+    assert.deepEqual(addressesOf("web-prod"), ["10.0.0.1"]);
+  });
+
+  it("the sync yields a name to a registration while the API server is away", async () => {
+    const { apply, lead, deploy, addressesOf, pass } = setUp();
+    await lead();
+    deploy("api/user", ["10.6.6.6"]);
+    await pass(1000);
+    await lead({}, { isApiAway: true });
+    assert.deepEqual(addressesOf("user-api"), ["10.6.6.6"]);
+    apply(registration("vm", { service: serviceFields("USER-api", { address: "10.0.0.1" }) }));
+    await pass(10_000);
+    assert.deepEqual(addressesOf("user-api"), ["10.0.0.1"]);
+  });
+
+  it("a new leader removes the names without a namespace, unless the settings keep them", async () => {
+    const { lead, deploy, addressesOf, pass } = setUp();
+    const names = ["web", "my-app", "db"];
+    await lead({ shared_services: names.map((name) => `prod/${name}`) });
+    for (const name of names) deploy(`prod/${name}`, ["10.0.0.1"]);
+    await pass(1000);
+    const left = () => names.filter((name) => addressesOf(name).length > 0);
+    await lead({ bare_name_namespaces: ["prod"], watch_namespaces: ["prod"] }, { isApiAway: true });
+    assert.deepEqual(left(), names);
+    await lead({ bare_name_namespaces: ["prod"] }, { isApiAway: true });
+    assert.deepEqual(left(), ["web", "db"]);
+    await lead({ shared_services: ["prod/db"] }, { isApiAway: true });
+    assert.deepEqual(left(), ["db"]);
+  });
+
+  it("the sync registers the DNS Service of kube-system, whose ports share a number", async () => {
+    const { catalog, lead, send, pass } = setUp();
+    await lead();
+    const ports = Object.entries({ dns: 53, "dns-tcp": 53, metrics: 9153 }).map(([name, port]) => ({ name, port }));
+    send(service("kube-system/kube-dns", {}, { ports }));
+    send(slice("kube-system/kube-dns", ["10.0.0.1"], { ports }));
+    await pass(1000);
+    const query = { kind: "checkedInstances", service: "kube-dns--kube-system", passingOnly: true } as const;
+    assert.deepEqual(
+      catalog.evaluate<"checkedInstances">(query).result[0]?.service.ports,
+      ports.map((port) => ({ ...port, isDefault: port.name === "dns" })),
+    );
+  });
+});
