@@ -115,6 +115,18 @@ describe("outages", () => {
     assert.deepEqual(copy.evaluate({ kind: "outages" }).result, [{ service: "a:B", since, modifyIndex: 3 }]);
     assert.equal(copy.hash(), catalog.hash());
   });
+
+  it("the catalog forgets the oldest outages of a flood, and a restored copy forgets the same", () => {
+    const [original, copy] = [setUp(), setUp()];
+    for (let at = 1999; at >= 1000; at--) original.play(crash(`s${at}`));
+    const restoring = copy.catalog.restore();
+    for (const chunk of original.catalog.snapshot()) restoring.push(chunk);
+    restoring.finish();
+    for (const { play } of [original, copy]) play(crash("web"));
+    const left = original.outages();
+    assert.deepEqual([left.length, left.includes("s1999"), left.includes("s1009")], [901, false, true]);
+    assert.deepEqual(copy.outages(), left);
+  });
 });
 
 describe("the gauges of services", () => {
