@@ -3,6 +3,7 @@ import { createMetrics } from "../../../adapters/shared/metrics.ts";
 import { defaultMetricsSettings } from "../../../adapters/shared/metric-names.ts";
 import { createServiceGaugeEmitter } from "../../../core/agent/server/service-gauges.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import { chooseFairly } from "../../../core/catalog/health/fair-share.ts";
 import type { Command, DeregisterCommand } from "../../../core/catalog/model/commands.ts";
 import type { CheckFields, CheckStatus, ServiceFields } from "../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -90,6 +91,17 @@ describe("outages", () => {
     assert.ok(outages().includes("web"));
   });
 
+  it("the choice among many names takes no more steps if they have a long common prefix", () => {
+    const stepsWith = (prefix: string) =>
+      [
+        ...chooseFairly(
+          Array.from({ length: 5000 }, (_, at) => `${prefix}${at}`),
+          400,
+        ),
+      ].length;
+    assert.equal(stepsWith("w".repeat(250)), stepsWith("w"));
+  });
+
   it("a catalog snapshot keeps an outage with the time of the failure", () => {
     const { catalog, clock, play } = setUp();
     const since = clock.wall();
@@ -102,6 +114,18 @@ describe("outages", () => {
     restoring.finish();
     assert.deepEqual(copy.evaluate({ kind: "outages" }).result, [{ service: "a:B", since, modifyIndex: 3 }]);
     assert.equal(copy.hash(), catalog.hash());
+  });
+
+  it("the catalog forgets the oldest outages of a flood, and a restored copy forgets the same", () => {
+    const [original, copy] = [setUp(), setUp()];
+    for (let at = 1999; at >= 1000; at--) original.play(crash(`s${at}`));
+    const restoring = copy.catalog.restore();
+    for (const chunk of original.catalog.snapshot()) restoring.push(chunk);
+    restoring.finish();
+    for (const { play } of [original, copy]) play(crash("web"));
+    const left = original.outages();
+    assert.deepEqual([left.length, left.includes("s1999"), left.includes("s1009")], [901, false, true]);
+    assert.deepEqual(copy.outages(), left);
   });
 });
 
