@@ -7,7 +7,10 @@ nameOverride: ""
 commonLabels: {}
 commonAnnotations: {}
 
-# For all Pods and containers. A field that is null is left out, so that OpenShift can choose it.
+# Leaves out runAsUser, runAsGroup and fsGroup of podSecurityContext, which OpenShift chooses itself.
+openShift: false
+
+# For all Pods and containers. A field that is null is left out.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 100

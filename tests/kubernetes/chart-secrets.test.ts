@@ -104,6 +104,18 @@ describe("the Secrets of the Helm chart", { skip: missingForPods() }, () => {
       assert.deepEqual(await release.secrets(), made);
     });
 
+    step("the Job for ACLs leaves one binding rule where two Jobs have each made one", async () => {
+      await release.apply("authMethod: { enabled: true, namespaces: [old] }");
+      const rules = () => release.until<{ Selector: string }[]>("/v1/acl/binding-rules");
+      const body = JSON.stringify({ ...(await rules())[0], ID: undefined });
+      assert.equal((await release.request("PUT", "/v1/acl/binding-rule", { body })).status, 200);
+      await release.apply("authMethod: { namespaces: [new] }");
+      assert.deepEqual(
+        (await rules()).map(({ Selector }) => /\((\w+)\)/.exec(Selector)?.[1]),
+        ["new"],
+      );
+    });
+
     step("helm upgrade refuses to go on without the gossip key, and the Job does so when no server runs", async () => {
       await release.kubectl("delete", "secret", "consul-gossip");
       await assert.rejects(release.apply(), /consul-gossip is missing/);
@@ -114,6 +126,12 @@ describe("the Secrets of the Helm chart", { skip: missingForPods() }, () => {
     step("the Job refuses a CA whose key is lost", async () => {
       await release.kubectl("delete", "secret", "consul-ca-key", "consul-server-certificate");
       await assertJobRefuses("kept", "dns.enabled=true", /consul-ca does not belong to consul-ca-key/);
+    });
+
+    step("the Job makes no new CA beside a client certificate", async () => {
+      await release.kubectl("delete", "secret", "consul-ca");
+      await release.kubectl("create", "secret", "generic", "consul-client-certificate");
+      await assertJobRefuses("kept", "client.enabled=true", /would not fit consul-client-certificate/);
     });
   });
 

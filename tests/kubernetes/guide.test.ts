@@ -256,7 +256,7 @@ server: { config: { snapshot_schedule: { s3: { allow_http: true } } } }`);
 
   it("the tests run every listing of the guide to Kubernetes", () => {
     // The files chart*.test.ts run these, and tests/targets/chart.test.ts runs the last one.
-    for (const text of ["peers.json", "helm template", "consul keyring", "externalServers:", "ingress:", "runAsUser:"])
+    for (const text of ["peers.json", "helm template", "consul keyring", "externalServers:", "ingress:", "openShift:"])
       guide.take(text);
     guide.assertAllTaken();
   });

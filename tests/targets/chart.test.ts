@@ -76,20 +76,22 @@ function secretFiles({ spec }: Manifest): string[] {
 }
 
 /** Runs an agent's start script in a folder, where each secret is its name and `consul` is echo. */
-async function startAgent(workload: Manifest, { data }: Manifest): Promise<{ flags: string; config: string }> {
+async function startAgent(workload: Manifest, { data }: Manifest, emptySecret = ""): Promise<{ flags: string; config: string }> {
   const folder = temporaryFolder();
   for (const name of ["config", "secrets", "run"]) mkdirSync(join(folder, name));
   for (const [name, content] of Object.entries(data))
     writeFileSync(join(folder, "config", name), content.replaceAll("/consul/", ""));
-  for (const name of secretFiles(workload)) writeFileSync(join(folder, "secrets", name), `${name}\n`);
+  for (const name of secretFiles(workload))
+    writeFileSync(join(folder, "secrets", name), name === emptySecret ? "\n" : `${name}\n`);
   writeFileSync(join(folder, "consul"), '#!/bin/sh\necho "$@"', { mode: 0o755 });
   const env = { POD_NAME: "pod-0", POD_IP: "192.0.2.1", NODE_NAME: "node", PATH: `${folder}:${process.env["PATH"]}` };
   const [command = "", ...args] = workload.spec.template.spec.containers[0]?.args ?? [];
-  const { stdout } = await run(
+  const { code, stdout, stderr } = await run(
     command,
     args.map((word) => word.replace("/consul/", "")),
     { cwd: folder, env },
   );
+  assert.equal(code, 0, stderr);
   return { flags: stdout.trim(), config: readFileSync(join(folder, "run/pod.hcl"), "utf8").replace(/\s+/g, " ").trim() };
 }
 
@@ -172,6 +174,18 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         addresses { http = "127.0.0.1" https = "127.0.0.1 192.0.2.1" dns = "127.0.0.1 192.0.2.1" }
         acl { tokens { ${token && `${token} = "${token}"`} } }`;
       assert.equal(config, expected.replace(/\s+/g, " ").trim());
+    }
+  });
+
+  it("an agent of the chart does not start with an empty gossip key or token", async () => {
+    const manifests = await render(agentOptions);
+    for (const [kind, name, secret] of [
+      ["StatefulSet", "consul-server", "gossip"],
+      ["StatefulSet", "consul-server", "initial_management"],
+      ["DaemonSet", "consul-client", "agent"],
+    ] as const) {
+      const started = startAgent(find(manifests, kind, name), find(manifests, "ConfigMap", name), secret);
+      await assert.rejects(started, new RegExp(`${secret} is empty`));
     }
   });
 
@@ -337,15 +351,26 @@ ingress.annotations.own=ingress,server.serviceAccountAnnotations.own=account,pro
     assert.deepEqual(own, ["ServiceAccount account", "Service service", "Ingress ingress", "PodMonitor b", "PrometheusRule b"]);
   });
 
-  it("the guide's values for OpenShift leave out the user and the groups, also in a dependency", async () => {
-    const values = `${new Page("docs/guides/kubernetes.md").take("runAsUser:")}containerSecurityContext: { runAsNonRoot: true }`;
-    const parent = createParent([{}], `proconsul:\n${values.replace(/^/gm, "  ")}`);
-    const pods = workloads(await render("proconsul.client.enabled=true", parent)).map(({ spec }) => spec.template.spec);
-    assert.equal(pods.length, 4);
-    for (const { securityContext, containers } of pods) {
-      assert.deepEqual(Object.keys(securityContext as object), ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"]);
-      assert.ok("runAsNonRoot" in (containers[0]?.securityContext ?? {}));
+  it("the guide's values for OpenShift leave out the user and the groups, also in the values of a parent chart", async () => {
+    const values = new Page("docs/guides/kubernetes.md").take("openShift:");
+    // With any --set for the dependency, Helm would treat the parent's values differently.
+    const parent = createParent([{}], `proconsul:\n  client: { enabled: true }\n  ${values}`);
+    assert.deepEqual(
+      workloads(await render("", parent)).map(({ spec }) => Object.keys(spec.template.spec["securityContext"] as object)),
+      Array(4).fill(["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"]),
+    );
+  });
+
+  it("the chart's security contexts take further fields, and lose those that are null", async () => {
+    const parent = createParent([{}], "proconsul: { podSecurityContext: { fsGroup: null, sysctls: null } }");
+    for (const { spec } of workloads(await render("proconsul.containerSecurityContext.runAsNonRoot=true", parent))) {
+      assert.doesNotMatch(JSON.stringify(spec.template.spec["securityContext"]), /"fsGroup"|sysctls/);
+      assert.ok("runAsNonRoot" in (spec.template.spec.containers[0]?.securityContext ?? {}));
     }
+  });
+
+  it("the chart hides dollar signs in the annotations of its Secrets from the kubelet", async () => {
+    assert.match(JSON.stringify(ofKind(await render("commonAnnotations.a=$(NAME)"), /^Job$/)), /"\$\$\(NAME\)/);
   });
 
   it("the chart is a conditional dependency under an alias, beside global values", async () => {

@@ -45,7 +45,7 @@ set_token() { # NAME RULES
 
 # An empty selector deletes the method, and with it the tokens of its logins.
 set_auth_method() { # SELECTOR
-  local method rule
+  local method rules rule surplus
   method=$(owned auth-methods Name kubernetes)
   if [ -z "$1" ]; then
     [ -z "$method" ] || request DELETE auth-method/kubernetes
@@ -58,7 +58,10 @@ set_auth_method() { # SELECTOR
     Name: "kubernetes", Type: "kubernetes", Description: $owner, MaxTokenTTL: env.MAX_TOKEN_TTL,
     Config: {Host: "https://kubernetes.default.svc", CACert: $ca, ServiceAccountJWT: $jwt}
   }' | request PUT "auth-method${method:+/$method}"
-  rule=$(owned "binding-rules?authmethod=kubernetes" ID | sed -n 1p)
+  # Two Jobs at the same time may each have made a rule. The second would keep its old namespaces.
+  rules=$(owned "binding-rules?authmethod=kubernetes" ID)
+  rule=$(sed -n 1p <<<"$rules")
+  for surplus in $(sed 1d <<<"$rules"); do request DELETE "binding-rule/$surplus"; done
   jq -n --arg owner "$owner" --arg selector "$1" '{
     AuthMethod: "kubernetes", Description: $owner, Selector: $selector, BindType: "service", BindName: "${serviceaccount.name}"
   }' | request PUT "binding-rule${rule:+/$rule}"

@@ -74,6 +74,9 @@ done
 if [ -e ca.json ] && ! { [ -e ca-key.json ] && [ "$(value ca ca.crt)" = "$(value ca-key tls.crt)" ]; }; then
   fail "The Secret $NAME-ca does not belong to $NAME-ca-key. Restore that one, or set secrets.ca and the certificates."
 fi
+if [[ " ${missing[*]} " = *" ca-key "* && -e client-certificate.json ]]; then
+  fail "The Secret $NAME-ca-key is missing, and a new one would not fit $NAME-client-certificate. Restore the first, or delete the second."
+fi
 
 for secret in "${missing[@]}"; do
   case $secret in

@@ -5,6 +5,13 @@ umask 077
 # Secrets go into a file in memory, because all users of a node can read a command line.
 secret() { tr -d '[:space:]' <"/consul/secrets/$1"; }
 setting() { [ ! -e "/consul/secrets/$2" ] || echo "$1 = \"$(secret "$2")\""; } # KEY SECRET
+# An empty key would switch encryption off, and an empty management token would let any Pod
+# bootstrap the ACLs.
+for name in gossip initial_management agent; do
+  if [ -e "/consul/secrets/$name" ] && [ -z "$(secret $name)" ]; then
+    echo "The file /consul/secrets/$name is empty. Put a value into the Secret that it comes from." >&2 && exit 1
+  fi
+done
 cat >/consul/run/pod.hcl <<END
 $(setting encrypt gossip)
 node_name = "$(echo "${AGENT_NAME:-$POD_NAME}" | tr . -)"

@@ -2,7 +2,10 @@
 {{- define "proconsul.pod" -}}
 # A Service named "consul" would otherwise set variables that begin with CONSUL_.
 enableServiceLinks: false
-securityContext: {{ include "proconsul.withoutNulls" (first .).Values.podSecurityContext }}
+{{- $context := (first .).Values.podSecurityContext | default dict }}
+{{- /* Nulls would not do for this, because Helm may ignore those in the values.yaml of a parent chart. */}}
+{{- if (first .).Values.openShift }}{{ $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}{{ end }}
+securityContext: {{ include "proconsul.withoutNulls" $context }}
 {{- with (first .).Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}

@@ -41,7 +41,8 @@ serviceAccountName: {{ $name }}-secrets
 automountServiceAccountToken: true
 env:
   - { name: SECRETS, value: "{{ range include "proconsul.generatedSecrets" . | fromJsonArray }}{{ kebabcase . }} {{ end }}" }
-  - { name: METADATA, value: {{ toJson $metadata | toJson }} }
+  # The kubelet expands $(NAME), and reduces $$ to $.
+  - { name: METADATA, value: {{ toJson $metadata | replace "$" "$$" | toJson }} }
   - { name: NAME, value: {{ quote $name }} }
   - { name: NAMESPACE, value: {{ quote .Release.Namespace }} }
   - { name: SERVICE_DOMAIN, value: {{ include "proconsul.serviceDomain" . | quote }} }
