@@ -11,7 +11,8 @@ import { root, run, temporaryFolder } from "../support/system.ts";
 type Strings = Readonly<Record<string, string>>;
 type Metadata = { name: string; namespace?: string; labels: Strings; annotations?: Strings };
 type Container = { securityContext: object; args: string[]; env: { name: string; value: string }[] };
-type Pod = { metadata: Metadata; spec: Record<string, unknown> & { containers: Container[]; volumes: object[] } };
+type Volume = { name: string; projected?: { defaultMode: number } };
+type Pod = { metadata: Metadata; spec: Record<string, unknown> & { containers: Container[]; volumes: Volume[] } };
 
 interface Manifest {
   kind: string;
@@ -67,6 +68,15 @@ const configOf = (manifests: readonly Manifest[], component: string) =>
 function byName<Part>(manifests: readonly Manifest[], partOf: (manifest: Manifest) => Part): Record<string, Part> {
   const nameOf = ({ kind, metadata }: Manifest) => (kind === "Job" ? metadata.name.replace(/-\w+$/, "") : metadata.name);
   return Object.fromEntries(manifests.map((manifest) => [nameOf(manifest), partOf(manifest)]));
+}
+
+/** Fails for each name that is not among the words of `known`. */
+function assertOnly(names: readonly string[], known: string): void {
+  const words = known.split(/\s+/);
+  assert.deepEqual(
+    names.filter((name) => !words.includes(name)),
+    [],
+  );
 }
 
 /** The names of the files in /consul/secrets. */
@@ -135,12 +145,13 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         assert.deepEqual(ports, { https: 8501, dns: values === allOptions && component !== "client" ? 8600 : -1 });
         // A further key, such as encrypt_verify_incoming, could weaken these.
         const known = `auto_encrypt data_dir datacenter domain kubernetes_sync leave_on_terminate read_replica retry_interval
-          retry_join server telemetry ui_config`.split(/\s+/);
+          retry_join server telemetry ui_config`;
+        assertOnly(Object.keys(others), known);
+        const { "start.sh": _, "chart.json": __, ...further } = find(manifests, "ConfigMap", `consul-${component}`).data;
         assert.deepEqual(
-          Object.keys(others).filter((key) => !known.includes(key)),
-          [],
+          Object.values(further).map((content) => JSON.parse(content)),
+          component === "server" ? [{}, { bootstrap_expect: 3 }] : [{}],
         );
-        assert.equal(find(manifests, "ConfigMap", `consul-${component}`).data["values.json"]?.trim(), "{}");
       }
     });
 
@@ -157,7 +168,29 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
           pod.containers.map(({ securityContext }) => securityContext),
           [restricted],
         );
-        assert.doesNotMatch(JSON.stringify(pod), /"(?:host[A-Z]\w*|initContainers)":/);
+        assert.doesNotMatch(JSON.stringify(pod), /"host[A-Z]\w*":/);
+        const fields = `affinity automountServiceAccountToken containers enableServiceLinks restartPolicy securityContext
+          serviceAccountName terminationGracePeriodSeconds volumes`;
+        assertOnly(Object.keys(pod), fields);
+      }
+    });
+
+    it(`with ${options}, each Pod of the chart keeps secrets in memory, and out of its variables`, async () => {
+      for (const { spec } of workloads(await render(values))) {
+        const { volumes, containers } = spec.template.spec;
+        assert.deepEqual(
+          volumes.find(({ name }) => name === "run"),
+          { name: "run", emptyDir: { medium: "Memory" } },
+        );
+        for (const { projected } of volumes) if (projected) assert.equal(projected.defaultMode, 0o440);
+        assert.doesNotMatch(JSON.stringify(containers), /secretKeyRef|envFrom/);
+        // A variable such as CONSUL_LOCAL_CONFIG could weaken the configuration.
+        const known = `AGENT_NAME CLIENT_RULES CONSUL_HTTP_TOKEN_FILE DATACENTER DOMAIN LOGIN_SELECTOR MAX_TOKEN_TTL METADATA
+          METRICS_RULES NAME NAMESPACE NODE_NAME POD_IP POD_NAME SECRETS SERVER_NAME SERVER_PODS SERVERS_URL SERVICE_DOMAIN`;
+        assertOnly(
+          containers.flatMap(({ env }) => env.map(({ name }) => name)),
+          known,
+        );
       }
     });
   }
@@ -204,6 +237,11 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
     );
   });
 
+  it("no script or PodMonitor of the chart skips the verification of a certificate", async () => {
+    const manifests = ofKind(await render(allOptions), /^ConfigMap$|^PodMonitor$/);
+    assert.doesNotMatch(JSON.stringify(manifests), /insecure|skip.?verify|SSL_VERIFY|TLS_REJECT|\s-[a-z]*k[a-z]?\s/i);
+  });
+
   it("the chart's tokens and logins get only the permissions that their options need", async () => {
     const [job] = ofKind(await render(allOptions), /^Job$/).filter(({ metadata }) => metadata.name.includes("acl-setup"));
     const { env } = job?.spec.template.spec.containers[0] ?? assert.fail();
@@ -223,6 +261,8 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         [spec["type"] ?? "ClusterIP", ...(spec.ports ?? []).map(({ port }) => port)].join(" "),
       );
     assert.deepEqual(ofKind(await render(), /^Ingress$/), []);
+    for (const { spec } of ofKind(await render(allOptions), /^Service$/))
+      assertOnly(Object.keys(spec), "clusterIP internalTrafficPolicy ports publishNotReadyAddresses selector type");
     const always = { consul: "ClusterIP 8501", "consul-server": "ClusterIP 8300 8301" };
     assert.deepEqual(await exposed(""), always);
     const dns = { "consul-dns": "ClusterIP 53 53", "consul-dns-fallback": "ClusterIP 53 53" };

@@ -95,7 +95,8 @@ KEY), where SECRET is a key of the value `secrets`. The caller may append furthe
 - { name: tmp, emptyDir: {} }
 - name: secrets
   projected:
-    defaultMode: 0440
+    # Octal 0440, which a parser of YAML 1.2 would read as a decimal number.
+    defaultMode: 288
     sources:
       {{- range $path, $source := merge (dict "ca.crt" (list "ca" "ca.crt")) (last .) }}
       - secret:
