@@ -11,7 +11,8 @@ import { root, run, temporaryFolder } from "../support/system.ts";
 type Strings = Readonly<Record<string, string>>;
 type Metadata = { name: string; namespace?: string; labels: Strings; annotations?: Strings };
 type Container = { securityContext: object; args: string[]; env: { name: string; value: string }[] };
-type Pod = { metadata: Metadata; spec: Record<string, unknown> & { containers: Container[]; volumes: object[] } };
+type Volume = { name: string; projected?: { defaultMode: number } };
+type Pod = { metadata: Metadata; spec: Record<string, unknown> & { containers: Container[]; volumes: Volume[] } };
 
 interface Manifest {
   kind: string;
@@ -69,6 +70,15 @@ function byName<Part>(manifests: readonly Manifest[], partOf: (manifest: Manifes
   return Object.fromEntries(manifests.map((manifest) => [nameOf(manifest), partOf(manifest)]));
 }
 
+/** Fails for each name that is not among the words of `known`. */
+function assertOnly(names: readonly string[], known: string): void {
+  const words = known.split(/\s+/);
+  assert.deepEqual(
+    names.filter((name) => !words.includes(name)),
+    [],
+  );
+}
+
 /** The names of the files in /consul/secrets. */
 function secretFiles({ spec }: Manifest): string[] {
   const volume = spec.template.spec.volumes.find((one) => "projected" in one);
@@ -76,20 +86,22 @@ function secretFiles({ spec }: Manifest): string[] {
 }
 
 /** Runs an agent's start script in a folder, where each secret is its name and `consul` is echo. */
-async function startAgent(workload: Manifest, { data }: Manifest): Promise<{ flags: string; config: string }> {
+async function startAgent(workload: Manifest, { data }: Manifest, emptySecret = ""): Promise<{ flags: string; config: string }> {
   const folder = temporaryFolder();
   for (const name of ["config", "secrets", "run"]) mkdirSync(join(folder, name));
   for (const [name, content] of Object.entries(data))
     writeFileSync(join(folder, "config", name), content.replaceAll("/consul/", ""));
-  for (const name of secretFiles(workload)) writeFileSync(join(folder, "secrets", name), `${name}\n`);
+  for (const name of secretFiles(workload))
+    writeFileSync(join(folder, "secrets", name), name === emptySecret ? "\n" : `${name}\n`);
   writeFileSync(join(folder, "consul"), '#!/bin/sh\necho "$@"', { mode: 0o755 });
   const env = { POD_NAME: "pod-0", POD_IP: "192.0.2.1", NODE_NAME: "node", PATH: `${folder}:${process.env["PATH"]}` };
   const [command = "", ...args] = workload.spec.template.spec.containers[0]?.args ?? [];
-  const { stdout } = await run(
+  const { code, stdout, stderr } = await run(
     command,
     args.map((word) => word.replace("/consul/", "")),
     { cwd: folder, env },
   );
+  assert.equal(code, 0, stderr);
   return { flags: stdout.trim(), config: readFileSync(join(folder, "run/pod.hcl"), "utf8").replace(/\s+/g, " ").trim() };
 }
 
@@ -133,12 +145,13 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         assert.deepEqual(ports, { https: 8501, dns: values === allOptions && component !== "client" ? 8600 : -1 });
         // A further key, such as encrypt_verify_incoming, could weaken these.
         const known = `auto_encrypt data_dir datacenter domain kubernetes_sync leave_on_terminate read_replica retry_interval
-          retry_join server telemetry ui_config`.split(/\s+/);
+          retry_join server telemetry ui_config`;
+        assertOnly(Object.keys(others), known);
+        const { "start.sh": _, "chart.json": __, ...further } = find(manifests, "ConfigMap", `consul-${component}`).data;
         assert.deepEqual(
-          Object.keys(others).filter((key) => !known.includes(key)),
-          [],
+          Object.values(further).map((content) => JSON.parse(content)),
+          component === "server" ? [{}, { bootstrap_expect: 3 }] : [{}],
         );
-        assert.equal(find(manifests, "ConfigMap", `consul-${component}`).data["values.json"]?.trim(), "{}");
       }
     });
 
@@ -155,7 +168,29 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
           pod.containers.map(({ securityContext }) => securityContext),
           [restricted],
         );
-        assert.doesNotMatch(JSON.stringify(pod), /"(?:host[A-Z]\w*|initContainers)":/);
+        assert.doesNotMatch(JSON.stringify(pod), /"host[A-Z]\w*":/);
+        const fields = `affinity automountServiceAccountToken containers enableServiceLinks restartPolicy securityContext
+          serviceAccountName terminationGracePeriodSeconds volumes`;
+        assertOnly(Object.keys(pod), fields);
+      }
+    });
+
+    it(`with ${options}, each Pod of the chart keeps secrets in memory, and out of its variables`, async () => {
+      for (const { spec } of workloads(await render(values))) {
+        const { volumes, containers } = spec.template.spec;
+        assert.deepEqual(
+          volumes.find(({ name }) => name === "run"),
+          { name: "run", emptyDir: { medium: "Memory" } },
+        );
+        for (const { projected } of volumes) if (projected) assert.equal(projected.defaultMode, 0o440);
+        assert.doesNotMatch(JSON.stringify(containers), /secretKeyRef|envFrom/);
+        // A variable such as CONSUL_LOCAL_CONFIG could weaken the configuration.
+        const known = `AGENT_NAME CLIENT_RULES CONSUL_HTTP_TOKEN_FILE DATACENTER DOMAIN LOGIN_SELECTOR MAX_TOKEN_TTL METADATA
+          METRICS_RULES NAME NAMESPACE NODE_NAME POD_IP POD_NAME SECRETS SERVER_NAME SERVER_PODS SERVERS_URL SERVICE_DOMAIN`;
+        assertOnly(
+          containers.flatMap(({ env }) => env.map(({ name }) => name)),
+          known,
+        );
       }
     });
   }
@@ -175,6 +210,18 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
     }
   });
 
+  it("an agent of the chart does not start with an empty gossip key or token", async () => {
+    const manifests = await render(agentOptions);
+    for (const [kind, name, secret] of [
+      ["StatefulSet", "consul-server", "gossip"],
+      ["StatefulSet", "consul-server", "initial_management"],
+      ["DaemonSet", "consul-client", "agent"],
+    ] as const) {
+      const started = startAgent(find(manifests, kind, name), find(manifests, "ConfigMap", name), secret);
+      await assert.rejects(started, new RegExp(`${secret} is empty`));
+    }
+  });
+
   it("each Pod of the chart gets only the Secrets that it needs, and none the key of the CA", async () => {
     const pods = workloads(await render(agentOptions));
     const secretsOf = ({ spec }: Manifest) => JSON.stringify(spec.template.spec.volumes).match(/(?<="name":"consul-)[\w-]+/g);
@@ -188,6 +235,11 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         "consul-secrets": "",
       },
     );
+  });
+
+  it("no script or PodMonitor of the chart skips the verification of a certificate", async () => {
+    const manifests = ofKind(await render(allOptions), /^ConfigMap$|^PodMonitor$/);
+    assert.doesNotMatch(JSON.stringify(manifests), /insecure|skip.?verify|SSL_VERIFY|TLS_REJECT|\s-[a-z]*k[a-z]?\s/i);
   });
 
   it("the chart's tokens and logins get only the permissions that their options need", async () => {
@@ -209,6 +261,8 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
         [spec["type"] ?? "ClusterIP", ...(spec.ports ?? []).map(({ port }) => port)].join(" "),
       );
     assert.deepEqual(ofKind(await render(), /^Ingress$/), []);
+    for (const { spec } of ofKind(await render(allOptions), /^Service$/))
+      assertOnly(Object.keys(spec), "clusterIP internalTrafficPolicy ports publishNotReadyAddresses selector type");
     const always = { consul: "ClusterIP 8501", "consul-server": "ClusterIP 8300 8301" };
     assert.deepEqual(await exposed(""), always);
     const dns = { "consul-dns": "ClusterIP 53 53", "consul-dns-fallback": "ClusterIP 53 53" };
@@ -337,15 +391,26 @@ ingress.annotations.own=ingress,server.serviceAccountAnnotations.own=account,pro
     assert.deepEqual(own, ["ServiceAccount account", "Service service", "Ingress ingress", "PodMonitor b", "PrometheusRule b"]);
   });
 
-  it("the guide's values for OpenShift leave out the user and the groups, also in a dependency", async () => {
-    const values = `${new Page("docs/guides/kubernetes.md").take("runAsUser:")}containerSecurityContext: { runAsNonRoot: true }`;
-    const parent = createParent([{}], `proconsul:\n${values.replace(/^/gm, "  ")}`);
-    const pods = workloads(await render("proconsul.client.enabled=true", parent)).map(({ spec }) => spec.template.spec);
-    assert.equal(pods.length, 4);
-    for (const { securityContext, containers } of pods) {
-      assert.deepEqual(Object.keys(securityContext as object), ["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"]);
-      assert.ok("runAsNonRoot" in (containers[0]?.securityContext ?? {}));
+  it("the guide's values for OpenShift leave out the user and the groups, also in the values of a parent chart", async () => {
+    const values = new Page("docs/guides/kubernetes.md").take("openShift:");
+    // With any --set for the dependency, Helm would treat the parent's values differently.
+    const parent = createParent([{}], `proconsul:\n  client: { enabled: true }\n  ${values}`);
+    assert.deepEqual(
+      workloads(await render("", parent)).map(({ spec }) => Object.keys(spec.template.spec["securityContext"] as object)),
+      Array(4).fill(["fsGroupChangePolicy", "runAsNonRoot", "seccompProfile"]),
+    );
+  });
+
+  it("the chart's security contexts take further fields, and lose those that are null", async () => {
+    const parent = createParent([{}], "proconsul: { podSecurityContext: { fsGroup: null, sysctls: null } }");
+    for (const { spec } of workloads(await render("proconsul.containerSecurityContext.runAsNonRoot=true", parent))) {
+      assert.doesNotMatch(JSON.stringify(spec.template.spec["securityContext"]), /"fsGroup"|sysctls/);
+      assert.ok("runAsNonRoot" in (spec.template.spec.containers[0]?.securityContext ?? {}));
     }
+  });
+
+  it("the chart hides dollar signs in the annotations of its Secrets from the kubelet", async () => {
+    assert.match(JSON.stringify(ofKind(await render("commonAnnotations.a=$(NAME)"), /^Job$/)), /"\$\$\(NAME\)/);
   });
 
   it("the chart is a conditional dependency under an alias, beside global values", async () => {
