@@ -136,10 +136,11 @@ class JsonReader {
     const object: Record<string, AnyJson> = {};
     this.#at++;
     this.#space();
+    if (this.#text[this.#at] === "}") this.#countField();
     if (this.#take("}")) return object;
     if (this.#text[this.#at] !== '"') throw this.#unexpected("looking for beginning of object key string");
     for (;;) {
-      if (++this.#fields > this.#limits.fields) throw new JsonError(`more than ${this.#limits.fields} fields`);
+      this.#countField();
       const key = this.#string();
       this.#space();
       if (!this.#take(":")) throw this.#unexpected("after object key");
@@ -152,13 +153,19 @@ class JsonReader {
     }
   }
 
+  #countField(): void {
+    if (++this.#fields > this.#limits.fields) throw new JsonError(`more than ${this.#limits.fields} fields`);
+  }
+
   #array(depth: number): AnyJson {
     const array: AnyJson[] = [];
     this.#at++;
     this.#space();
     if (this.#take("]")) return array;
     for (;;) {
-      array.push(this.value(depth + 1));
+      const item = this.value(depth + 1);
+      if (item === null) this.#countField();
+      array.push(item);
       this.#space();
       if (this.#take("]")) return array;
       if (!this.#take(",")) throw this.#unexpected("after array element");

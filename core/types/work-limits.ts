@@ -51,6 +51,7 @@ export interface JsonLimits {
   readonly values: number;
   /**
    * The fields of all objects together. A transaction with 64 of the fullest services has 6,000.
+   * An empty object counts as one, and so does a null in a list, because each may become a record.
    */
   readonly fields: number;
 }

@@ -177,6 +177,13 @@ describe("the JSON of a request", () => {
     for (const text of [list, object]) assert.ok(Array.isArray(parseJson(text)));
   });
 
+  it("readJson counts empty objects and nulls in lists as fields, because each may become a record", () => {
+    for (const item of ["{}", "null"])
+      assert.throws(() => parseLiteralJsonBody(utf8(`[${`${item},`.repeat(jsonBodyLimits.fields)}${item}]`)), {
+        message: `more than ${jsonBodyLimits.fields} fields`,
+      });
+  });
+
   it("readJson accepts a request body exactly at its limits", () => {
     assert.equal(
       (parseLiteralJsonBody(utf8(`[${"0,".repeat(jsonBodyLimits.values - 2)}0]`)) as unknown[]).length,
