@@ -54,7 +54,23 @@ export function* lzwEncodeInSteps(plain: Bytes, leadingClear = true): Steps<Byte
  * copying the megabytes.
  */
 export function lzwDecode(packed: Bytes, bytesMax: number): Bytes | undefined {
+  return finish(lzwDecodeInSteps(packed, bytesMax));
+}
+
+/** About a millisecond of work, in bytes that are read and written. */
+const decodedBetweenPauses = 128 * 1024;
+
+/**
+ * As {@link lzwDecode}, for input of any length. `charge` hears of the bytes that were unpacked
+ * since its last call, before each pause and at the end. It may throw.
+ */
+export function* lzwDecodeInSteps(
+  packed: Bytes,
+  bytesMax: number,
+  charge: (length: number) => void = () => {},
+): Steps<Bytes | undefined> {
   const out = new Output(Math.min(bytesMax, Math.max(64, packed.length * 4)), bytesMax);
+  let [charged, pauseAt] = [0, decodedBetweenPauses];
   const starts = new Uint32Array(codesMax);
   const lengths = new Uint32Array(codesMax);
   let width = widthMin;
@@ -72,6 +88,11 @@ export function lzwDecode(packed: Bytes, bytesMax: number): Bytes | undefined {
   let bitCount = 0;
   let at = 0;
   for (;;) {
+    if (at + out.used >= pauseAt) {
+      charge(out.used - charged);
+      [charged, pauseAt] = [out.used, at + out.used + decodedBetweenPauses];
+      yield;
+    }
     while (bitCount < width) {
       if (at >= packed.length) return undefined;
       bits |= (packed[at++] as number) << bitCount;
@@ -80,7 +101,7 @@ export function lzwDecode(packed: Bytes, bytesMax: number): Bytes | undefined {
     const code = bits & ((1 << width) - 1);
     bits >>>= width;
     bitCount -= width;
-    if (code === endCode) return out.finish();
+    if (code === endCode) break;
     if (code === clearCode) {
       width = widthMin;
       next = endCode;
@@ -109,6 +130,8 @@ export function lzwDecode(packed: Bytes, bytesMax: number): Bytes | undefined {
       next--;
     }
   }
+  charge(out.used - charged);
+  return out.finish();
 }
 
 class Encoder {

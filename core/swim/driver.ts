@@ -4,14 +4,14 @@
  */
 import { BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
-import { type Clock, runInMicrotask, type Timer } from "../ports/clock.ts";
+import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { UnauthenticatedSlots } from "../time/unauthenticated.ts";
-import { inTurns, Turns } from "../time/turns.ts";
+import { inTurns, SharedTurns, Turns } from "../time/turns.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
@@ -64,6 +64,11 @@ const bindAttemptsMax = 16;
 const complaintInterval: Millis = 1000;
 /** Members that are merged without a pause. Each takes some microseconds. */
 const mergedAtOnceMax = 256;
+/**
+ * Further packets of an address are dropped when its earlier ones have taken so long in one
+ * iteration of the event loop. Bun does nothing else until a socket has no more packets.
+ */
+const packetTimeMax: Millis = 10;
 
 export class GossipDriver {
   readonly #ports: DriverPorts;
@@ -87,9 +92,13 @@ export class GossipDriver {
   /** The last complaint since then, and their number. Logged when the interval is over. */
   #kept: { text: string; count: number; readonly timer: Timer } | undefined;
   readonly #open = new Set<ByteStream>();
+  readonly #inboundTurns: SharedTurns;
+  /** The time that the packets of each address have taken in this iteration of the event loop. */
+  readonly #packetTime = new Map<string, Millis>();
 
   constructor(ports: DriverPorts, options: DriverOptions) {
     this.#ports = ports;
+    this.#inboundTurns = new SharedTurns(ports.clock);
     this.#streamOptions = {
       sealer: { crypto: ports.crypto, keyring: options.keyring, verifyOutgoing: options.verifyOutgoing ?? true },
       compress: options.compress ?? true,
@@ -230,6 +239,18 @@ export class GossipDriver {
   #receive(packet: Packet): void {
     if (this.#machine === undefined || this.#closed) return;
     this.#metrics.udpReceived.add(packet.payload.length);
+    const { clock } = this.#ports;
+    const spent = this.#packetTime.get(packet.from.host) ?? 0;
+    if (spent >= packetTimeMax) return;
+    const begun = clock.monotonic();
+    this.#handlePacket(packet);
+    const time = clock.monotonic() - begun;
+    if (time === 0) return;
+    if (this.#packetTime.size === 0) runSoon(clock, () => this.#packetTime.clear());
+    this.#packetTime.set(packet.from.host, spent + time);
+  }
+
+  #handlePacket(packet: Packet): void {
     const { messages, errors } = openPacket(packet.payload, this.#streamOptions);
     for (const error of errors) {
       const what = error === decryptFailedMessage ? "Decrypt packet failed" : "Dropped a packet or a part of it";
@@ -294,7 +315,7 @@ export class GossipDriver {
     const machine = this.#machine as GossipMachine;
     let message: StreamMessage | undefined;
     try {
-      const turns = new Turns(this.#ports.clock);
+      const turns = this.#inboundTurns.of(stream.remote.host);
       message = await readStream(source, { ...this.#streamOptions, turns, charge: (length) => source.charge(length) });
     } catch (error) {
       if (!(error instanceof Malformed)) throw error;

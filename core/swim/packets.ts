@@ -6,10 +6,11 @@
  */
 import { crc32 } from "../codec/checksums.ts";
 import { Fields } from "../codec/fields.ts";
-import { lzwDecode, lzwEncode } from "../codec/lzw.ts";
+import { lzwDecodeInSteps, lzwEncode } from "../codec/lzw.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
+import { finish, type Steps } from "../types/steps.ts";
 import { open, type EncryptionContext, seal, sendingKey } from "./encryption.ts";
 import type { SwimMessage } from "./messages.ts";
 import { decodeMessage, messageDecodeLimits, messageType } from "./wire.ts";
@@ -101,9 +102,9 @@ export function wrapCompressedPayload(packed: Bytes): Bytes {
 }
 
 /** The content of a compress layer, given its fields. Throws `Malformed`. */
-export function decompressPayload(fields: Fields, bytesMax: number): Bytes {
+export function* decompressPayload(fields: Fields, bytesMax: number, charge?: (length: number) => void): Steps<Bytes> {
   if (fields.unsigned("Algo") !== 0) throw new Malformed("compression is not LZW");
-  const plain = lzwDecode(fields.bytes("Buf") ?? emptyBytes, bytesMax);
+  const plain = yield* lzwDecodeInSteps(fields.bytes("Buf") ?? emptyBytes, bytesMax, charge);
   if (plain === undefined) throw new Malformed("compressed content is broken or too large");
   return plain;
 }
@@ -140,7 +141,7 @@ class PacketDecoder {
     if (content[0] === messageType.compound) {
       for (const part of compoundParts(content, this.errors)) this.unwrap(part, depth + 1);
     } else if (content[0] === messageType.compress) {
-      const plain = decompressPayload(new Fields(decode(content.subarray(1), messageDecodeLimits)), this.#bytesLeft);
+      const plain = finish(decompressPayload(new Fields(decode(content.subarray(1), messageDecodeLimits)), this.#bytesLeft));
       this.#bytesLeft -= plain.length;
       this.unwrap(plain, depth + 1);
     } else this.#take(decodeMessage(content));

@@ -36,8 +36,8 @@ export interface StreamOptions {
    * `Malformed` when that is too much at the moment.
    */
   readonly charge?: (length: number) => void;
-  /** Lets other work go on while many members are read. */
-  readonly turns?: Turns;
+  /** Lets other work go on while a long message is unpacked and read. */
+  readonly turns?: Pick<Turns, "over" | "next">;
 }
 
 /** Pauses, because the state of a large pool has megabytes. */
@@ -69,9 +69,10 @@ export async function readStream(source: ByteSource, options: StreamOptions): Pr
     throw new Malformed("Encryption is configured but remote state is not encrypted");
   if (type === messageType.compress) {
     const fields = new Fields((await reader.value(streamBytesMax, messageDecodeLimits)) ?? null);
-    const plain = decompressPayload(fields, streamBytesMax);
-    options.charge?.(plain.length);
-    reader = new ValueReader(sourceFromBytes(plain));
+    const steps = decompressPayload(fields, streamBytesMax, options.charge);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) if (options.turns?.over === true) await options.turns.next();
+    reader = new ValueReader(sourceFromBytes(step.value));
     type = await reader.byte();
   }
   return readPlain(type, reader, options.turns);
@@ -87,7 +88,7 @@ async function decryptedFrame(reader: ValueReader, sealer: EncryptionContext): P
   return plain;
 }
 
-async function readPlain(type: number | undefined, reader: ValueReader, turns: Turns | undefined): Promise<StreamMessage> {
+async function readPlain(type: number | undefined, reader: ValueReader, turns: StreamOptions["turns"]): Promise<StreamMessage> {
   switch (type) {
     case messageType.pushPull:
       return { kind: "pushPull", ...(await readPushPull(reader, turns)) };
@@ -106,7 +107,7 @@ async function readPlain(type: number | undefined, reader: ValueReader, turns: T
   }
 }
 
-async function readPushPull(reader: ValueReader, turns: Turns | undefined): Promise<PushPull> {
+async function readPushPull(reader: ValueReader, turns: StreamOptions["turns"]): Promise<PushPull> {
   const header = await readFields(reader);
   const count = header.unsigned("Nodes");
   const userStateLength = header.unsigned("UserStateLen");

@@ -68,11 +68,13 @@ export async function* piecesInTurns(clock: Clock, content: Iterable<Bytes> | As
 
 /**
  * Turns that many share, such as the connections of a port. When a turn is over, those that have
- * more to do wait, and go on in the order in which they came.
+ * more to do wait. Their sources, such as IP addresses, take turns, and those of one source go on
+ * in the order in which they came.
  */
 export class SharedTurns {
   readonly #clock: Clock;
-  readonly #waiting: (() => void)[] = [];
+  /** By source, the next one first. No queue is empty. */
+  readonly #waiting = new Map<string, (() => void)[]>();
   #end: Millis = 0;
   #isPlanned = false;
 
@@ -86,11 +88,24 @@ export class SharedTurns {
   }
 
   /** Lets all other work that is ready run first. */
-  next(): Promise<void> {
+  next(source = ""): Promise<void> {
     return new Promise((resolve) => {
-      this.#waiting.push(resolve);
+      const queue = this.#waiting.get(source);
+      if (queue === undefined) this.#waiting.set(source, [resolve]);
+      else queue.push(resolve);
       this.#plan();
     });
+  }
+
+  /** The same turns, for work that does not know its source. */
+  of(source: string): Pick<Turns, "over" | "next"> {
+    const shared = this;
+    return {
+      get over() {
+        return shared.over;
+      },
+      next: () => this.next(source),
+    };
   }
 
   #plan(): void {
@@ -101,12 +116,16 @@ export class SharedTurns {
 
   async #goOn(): Promise<void> {
     this.#end = this.#clock.monotonic() + turnMax;
-    do {
-      this.#waiting.shift()?.();
+    // The loop comes again to a source that it has moved to the end.
+    for (const [source, queue] of this.#waiting) {
+      queue.shift()?.();
+      this.#waiting.delete(source);
+      if (queue.length > 0) this.#waiting.set(source, queue);
       await undefined; // The one that was called begins its work now.
-    } while (this.#waiting.length > 0 && !this.over);
+      if (this.over) break;
+    }
     this.#isPlanned = false;
-    if (this.#waiting.length > 0) this.#plan();
+    if (this.#waiting.size > 0) this.#plan();
   }
 }
 

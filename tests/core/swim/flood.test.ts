@@ -1,0 +1,75 @@
+import { createClock } from "../../../adapters/node-api/clock.ts";
+import { Malformed } from "../../../core/codec/msgpack.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
+import type { Packet } from "../../../core/ports/datagrams.ts";
+import { SharedTurns } from "../../../core/time/turns.ts";
+import { type DriverPorts, GossipDriver } from "../../../core/swim/driver.ts";
+import { Keyring } from "../../../core/swim/keyring.ts";
+import { compressPayload } from "../../../core/swim/packets.ts";
+import { readStream } from "../../../core/swim/streams.ts";
+import type { GossipMachine, SwimInput } from "../../../core/swim/swim.ts";
+import { messageType } from "../../../core/swim/wire.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { platformCrypto } from "./support.ts";
+
+describe("gossip under a flood", () => {
+  it("readStream unpacks a long message in turns, and stops when its memory is refused", async () => {
+    let [charged, pauses] = [0, 0];
+    const reading = readStream(sourceFromBytes(compressPayload(new Uint8Array(2_000_000))), {
+      sealer: { crypto: platformCrypto, keyring: new Keyring() },
+      verifyIncoming: true,
+      compress: true,
+      turns: { over: true, next: async () => void pauses++ },
+      charge(length) {
+        charged += length;
+        if (charged > 500_000) throw new Malformed("no room");
+      },
+    });
+    await assert.rejects(reading, { message: "no room" });
+    assert.ok(pauses > 1 && charged < 1_000_000, `${charged} bytes with ${pauses} pauses`);
+  });
+
+  it("SharedTurns lets a source go on before the further work of another", async () => {
+    const turns = new SharedTurns(createClock());
+    const order: string[] = [];
+    await Promise.all(
+      ["a", "a", "a", "b"].map((source) =>
+        turns
+          .of(source)
+          .next()
+          .then(() => order.push(source)),
+      ),
+    );
+    assert.deepEqual(order, ["a", "b", "a", "a"]);
+  });
+
+  it("GossipDriver drops the packets of an address that has used up its time, until other work has run", async () => {
+    let now = 0;
+    let receive: (packet: Packet) => void = () => {};
+    const senders: string[] = [];
+    const ports = {
+      clock: { ...createClock(), monotonic: () => now },
+      crypto: platformCrypto,
+      streams: { listen: async () => ({ local: { port: 1 } }) },
+      datagrams: { bind: async (_at: unknown, onPacket: typeof receive) => void (receive = onPacket) },
+    };
+    const machine = {
+      wakeAt: Number.POSITIVE_INFINITY,
+      takePackets: () => [],
+      takeStreamRequests: () => [],
+      step(_now: number, input: SwimInput) {
+        if (input.kind === "datagram") senders.push(input.from.host);
+        now += 6;
+      },
+    };
+    const driver = new GossipDriver(ports as unknown as DriverPorts, { keyring: new Keyring() });
+    await driver.bind({ host: "", port: 1 });
+    driver.run(machine as unknown as GossipMachine, () => {});
+    const send = (host: string) =>
+      receive({ from: { host, port: 1 }, payload: Uint8Array.of(messageType.user, 0), receivedAt: 0 });
+    for (const host of ["a", "a", "a", "b"]) send(host);
+    await new Promise((resolve) => setImmediate(resolve));
+    send("a");
+    assert.deepEqual(senders, ["a", "a", "b", "a"]);
+  });
+});
