@@ -19,6 +19,7 @@ import { type SharedServerContext, HttpConnection, type TimeoutTarget } from "./
 import { Exchange } from "./http-connection/exchange.ts";
 import { callFetchHandler } from "./http-connection/fetch.ts";
 import { createHttp2 } from "./http2.ts";
+import { RequestQueue } from "./http-connection/request-queue.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { type Listener, type OpenListener, openListener } from "./listener.ts";
@@ -91,6 +92,7 @@ export function createHttpServer(
 ): HttpServer {
   const clients = new PerIpLimiter(admission);
   const turns = new SharedTurns(clock);
+  const queue = new RequestQueue(clock);
   const http2 = createHttp2(clock);
   const streams = new FairSemaphore(streamsMax);
   return {
@@ -102,6 +104,7 @@ export function createHttpServer(
         admission,
         clients,
         turns,
+        queue,
         http2,
         streams,
         handshakes,
@@ -132,6 +135,7 @@ interface Resources {
   readonly admission: ConnectionAdmission;
   readonly clients: PerIpLimiter;
   readonly turns: SharedTurns;
+  readonly queue: RequestQueue;
   readonly http2: Http2;
   readonly streams: FairSemaphore;
   readonly handshakes: HttpsHandshakes;
@@ -144,6 +148,7 @@ class Connections implements SharedServerContext {
   readonly fetch: SharedServerContext["fetch"];
   readonly headerBytesMax: number;
   readonly turns: SharedTurns;
+  readonly queue: RequestQueue;
   readonly batches: SocketIoBatcher;
   readonly #clock: Clock;
   readonly #options: HttpServeOptions;
@@ -171,6 +176,7 @@ class Connections implements SharedServerContext {
     this.#logger = logger;
     this.#resources = resources;
     this.turns = resources.turns;
+    this.queue = resources.queue;
     this.batches = new SocketIoBatcher(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;

@@ -262,6 +262,7 @@ class Link<Session extends NodeSession> {
 
   async #run(): Promise<Error | undefined> {
     const { meter, turns, charge } = this.#pacing;
+    const { host } = this.#connection.remote;
     try {
       for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read())
         for (let at = 0; at < bytes.length && !this.#isClosing; ) {
@@ -272,7 +273,7 @@ class Link<Session extends NodeSession> {
           // A peer that does not read must not make answers to its pings pile up.
           await this.#drained;
           // A runtime may put the work for these frames off until the current turn ends.
-          if (at < bytes.length || turns.over) await turns.next();
+          if (at < bytes.length || turns.over) await turns.next(host);
         }
       // The session gets a turn for the last bytes.
       await turns.next();

@@ -13,8 +13,6 @@ import { flag, frame, frameType, preface, word } from "./http2-peer.ts";
 export interface Attack {
   /** Default: it reads all that it gets. */
   readonly reads?: "never" | "slowly";
-  /** Between two packets of UDP, in milliseconds. Default: 1. */
-  readonly pause?: number;
   /** The connection stays open after the last piece. */
   pieces(): Iterable<Uint8Array>;
 }
@@ -63,7 +61,7 @@ async function sendPackets(from: string, port: number, attack: Attack, signal: A
   let sent = 0;
   for (const piece of attack.pieces()) {
     if (signal.aborted) break;
-    await new Promise((resolve) => socket.send(piece, port, host, () => setTimeout(resolve, attack.pause ?? 1)));
+    await new Promise((resolve) => socket.send(piece, port, host, () => setTimeout(resolve, 1)));
     sent += piece.length;
   }
   socket.close();
@@ -92,8 +90,6 @@ const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
 export const largeKeys = `${"large".repeat(40)}/`;
-/** Of one connection of HTTP. Each takes time, for which listeners have no budget. */
-const largeRequestsMax = 2;
 let serial = 0;
 /** Readers share the response for all keys, but each prefix has its own. */
 const largePrefix = (): string => largeKeys.slice(0, 1 + (serial++ % largeKeys.length));
@@ -103,10 +99,8 @@ const get = (path: string, lines = ""): string => `GET ${path} HTTP/1.1\r\nHost:
 
 export const http1Attacks: Record<string, Attack> = {
   [malformed]: sends("GET\0/ HTTP/9\r\n\r\n", filler),
-  "never reads": neverReads(sends("", () => get(largePath()), largeRequestsMax)),
-  "reads compressed responses slowly": readsSlowly(
-    sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"), largeRequestsMax),
-  ),
+  "never reads": neverReads(sends("", () => get(largePath()))),
+  "reads compressed responses slowly": readsSlowly(sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"))),
   "waits with long headers": sends("", () => get(blockingPath(), `X: ${"x".repeat(1_000_000)}\r\n`), 1),
   "waits with a long filter": sends(
     "",
@@ -143,9 +137,9 @@ function http2Attacks(before: Piece, headersOf: (kind: "large" | "blocking") => 
   const wide = join(opening(2 ** 30), frame(frameType.window, 0, 0, word(2 ** 30)));
   return {
     [malformed]: sends(join(opening(0), frame(frameType.headers, 12, 1, join("\xc8\x82"))), times(4, unknownFrame)),
-    "never reads": neverReads(sends(wide, (index) => request(index, "large"), largeRequestsMax)),
+    "never reads": neverReads(sends(wide, (index) => request(index, "large"))),
     "never reads the answers to its pings": neverReads(sends(wide, times(1000, frame(frameType.ping, 0, 0, Buffer.alloc(8))))),
-    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"), largeRequestsMax)),
+    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"))),
     "waits on many streams": sends(
       opening(0),
       (index) => join(...Array.from({ length: 50 }, (_, at) => request(50 * index + at, "blocking"))),
@@ -244,6 +238,5 @@ export const gossipStreamAttacks: Record<string, Attack> = {
 
 export const gossipPacketAttacks: Record<string, Attack> = {
   [malformed]: sends("", filler.subarray(0, 60_000)),
-  // Each packet takes milliseconds, and the gossip port has no budget of time.
-  "uses compression": { ...sends("", compressPayload(Buffer.alloc(500_000, 0xff))), pause: 200 },
+  "uses compression": sends("", compressPayload(Buffer.alloc(500_000, 0xff))),
 };

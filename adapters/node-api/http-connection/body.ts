@@ -20,6 +20,8 @@ export interface BodyFlowControl {
   flowChanged(): void;
   /** Tells the client to send the body, for which it has waited. */
   sendContinue(): void;
+  /** The client's next turn, if the server is busy. Rejects if the client is gone before that. */
+  turn(): Promise<void> | undefined;
 }
 
 /** Finds the data in the bytes of a body, and its end. */
@@ -88,7 +90,14 @@ export class RequestBody {
    * The whole body. Rejects with `too-large` beyond `bytesMax`, and with the reason for which the
    * request ended.
    */
-  read(bytesMax: number): Promise<Bytes> {
+  async read(bytesMax: number): Promise<Bytes> {
+    const content = await this.#collect(bytesMax);
+    // The handler will parse it without a pause, and many bodies may end at the same moment.
+    await this.#source.turn();
+    return content;
+  }
+
+  #collect(bytesMax: number): Promise<Bytes> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#bytes.length + this.#left > bytesMax) return Promise.reject(bodyTooLargeError(bytesMax));
     this.#state = "requested";

@@ -72,6 +72,11 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     this.#whenWanted?.();
   }
 
+  turn(): Promise<void> | undefined {
+    const { queue } = this.#owner;
+    return queue.mustWait() ? queue.wait(this.#client.address.host, this.#stream.cancel) : undefined;
+  }
+
   /** Resolves when the handler has ended, and its answer is sent or the client is gone. */
   async run(): Promise<void> {
     const { account } = this.#client;
@@ -80,6 +85,8 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
+      const turn = this.turn();
+      if (turn !== undefined) await turn;
       const response = await this.#dispatch(head, request).catch((error: unknown) => this.#failure(error));
       const whole = response.body instanceof Uint8Array && response.body.length > uncountedBytesMax ? response.body : undefined;
       if (whole === undefined) await this.#send(response, head.method === "HEAD");
@@ -171,7 +178,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
         if (piece === undefined) return;
         if (account.hold(piece)) await this.#written(stream.write(piece)).finally(() => account.release(piece));
         else this.destroy();
-        if (this.#owner.turns.over) await this.#owner.turns.next();
+        if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
       }
     } finally {
       if (stream.cancel.aborted) await body.cancel();

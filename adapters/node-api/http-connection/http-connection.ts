@@ -3,6 +3,7 @@ import { cancelledResponse, type DirectRequest, type DirectResponse } from "../.
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { bufferOverheadBytes, pausedSocketBytes } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { SharedTurns } from "../../../core/time/turns.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { SocketIoBatcher, BatchedSocket } from "../../shared/batches.ts";
@@ -12,7 +13,8 @@ import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
 import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import { headCopies, type RequestHead } from "./head.ts";
-import { IncomingRequest } from "./request.ts";
+import { clientGoneError, IncomingRequest } from "./request.ts";
+import type { RequestQueue } from "./request-queue.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeResponse, lastChunk } from "./response.ts";
 
 /**
@@ -41,6 +43,7 @@ export interface SharedServerContext {
   failed(error: unknown): void;
   now(): Millis;
   readonly turns: SharedTurns;
+  readonly queue: RequestQueue;
   readonly batches: SocketIoBatcher;
 }
 
@@ -98,6 +101,10 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #whenDrained: (() => void) | undefined;
   /** Further requests have arrived, and other connections come first. */
   #waitsForTurn = false;
+  /** The turn for which the next request waits in the server's queue. */
+  #queued: Promise<void> | undefined;
+  /** Takes a closed connection out of that queue. */
+  #cancelWait: CancelSource | undefined;
   #batchStep: "waiting" | "working" | undefined;
   /** The pieces of an answer that waits for the rest of its batch. */
   #held: readonly Bytes[] | undefined;
@@ -137,7 +144,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   closeSoon(): void {
     this.work();
-    if (this.#request === undefined) this.#end();
+    if (this.#queued !== undefined) this.#queued.then(() => this.closeSoon(), ignoreClosed);
+    else if (this.#request === undefined) this.#end();
     else this.#closing = true;
     this.since = this.#owner.now();
   }
@@ -245,7 +253,11 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   /** Reads and answers all requests that have arrived. */
-  #advance(): void {
+  #advance(hasTurn = false): void {
+    if (!hasTurn && this.#isIdle() && this.#unread.length > 0) {
+      this.#queued = this.turn();
+      if (this.#queued !== undefined) void this.#advanceLater(this.#queued);
+    }
     while (this.#isIdle() && this.#unread.length > 0) {
       const head = this.#readHead();
       if (head === "incomplete") break;
@@ -260,14 +272,29 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   /** Lets others come first if their turn is due and this client has sent more requests. */
   #giveWay(): void {
-    if (this.#isIdle() && this.#unread.length > 0 && this.#owner.turns.over) void this.#advanceLater();
+    if (this.#isIdle() && this.#unread.length > 0 && this.#owner.turns.over)
+      void this.#advanceLater(this.#owner.turns.next(this.#client.address.host));
   }
 
-  async #advanceLater(): Promise<void> {
+  async #advanceLater(turn: Promise<void>): Promise<void> {
     this.#waitsForTurn = true;
-    await this.#owner.turns.next();
+    try {
+      await turn;
+    } catch {
+      return; // The connection is closed.
+    }
+    const hasTurn = turn === this.#queued;
+    this.#queued = undefined;
     this.#waitsForTurn = false;
-    this.#advance();
+    this.#advance(hasTurn);
+  }
+
+  turn(): Promise<void> | undefined {
+    const { queue } = this.#owner;
+    if (!queue.mustWait()) return undefined;
+    if (this.#closed) return Promise.reject(clientGoneError);
+    this.#cancelWait ??= new CancelSource();
+    return queue.wait(this.#client.address.host, this.#cancelWait);
   }
 
   #isIdle(): boolean {
@@ -390,7 +417,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
         return;
       }
       if (!this.#socket.write(request.isOld ? piece : encodeChunk(piece))) await this.#drained();
-      if (this.#owner.turns.over) await this.#owner.turns.next();
+      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
     }
     await body.cancel();
   }
@@ -539,9 +566,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
    * it is still sent.
    */
   readonly #onEnd = (): void => {
-    if (this.#batchStep === "waiting") {
+    if (this.#batchStep === "waiting" || this.#queued !== undefined) {
       // The request came before the end, so it must not begin as a cancelled one.
-      void this.#owner.turns.next().then(this.#onEnd);
+      (this.#queued ?? this.#owner.turns.next(this.#client.address.host)).then(this.#onEnd, ignoreClosed);
       return;
     }
     this.#ended = true;
@@ -552,13 +579,14 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   /** A client that stops ends all of its connections at once, and it may have thousands. */
   async #cancelInTurn(request: IncomingRequest): Promise<void> {
-    await this.#owner.turns.next();
+    await this.#owner.turns.next(this.#client.address.host);
     if (this.#request === request) request.clientGone();
   }
 
   readonly #onClose = (): void => {
     this.#ended = true;
     this.#closed = true;
+    this.#cancelWait?.abort(clientGoneError);
     const request = this.#request;
     this.#request = undefined;
     request?.clientGone();
@@ -585,6 +613,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.flowChanged();
   };
 }
+
+/** A wait in the queue of requests fails only if the connection is closed. */
+function ignoreClosed(): void {}
 
 function reset(socket: Socket): void {
   try {

@@ -10,7 +10,7 @@ import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
 const keptAlongMax = 1024;
 /** Shared, because thousands of clients may leave at once, and a stack trace takes time. */
-const clientGoneError = new AgentError("connection-closed", { message: "The client disconnected" });
+export const clientGoneError = new AgentError("connection-closed", { message: "The client disconnected" });
 
 /** A request. It is small, because thousands of them may wait at the same time. */
 export class IncomingRequest implements DirectRequest {

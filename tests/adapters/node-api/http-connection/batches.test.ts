@@ -5,6 +5,7 @@ import { createClock } from "../../../../adapters/node-api/clock.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
 import { type SharedServerContext, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
+import { RequestQueue } from "../../../../adapters/node-api/http-connection/request-queue.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { turnMax } from "../../../../core/types/work-limits.ts";
@@ -34,6 +35,7 @@ function busyServer(clock = createClock()) {
     headerBytesMax: 1024,
     now: () => 0,
     turns: new SharedTurns(clock),
+    queue: new RequestQueue({ ...clock, monotonic: () => 0 }),
     batches: new SocketIoBatcher(clock),
   };
   const arrive = (requests: string) => {
