@@ -100,7 +100,10 @@ describe("a request in HTTP/2", () => {
     const client = await (await serving(test, { direct })).peer();
     client.send(requestFrame(1, put, 0), frame(frameType.data, 0, 1, utf8("half")));
     client.send(requestFrame(3, { ...put, "content-length": "8" }, 0));
-    await client.ping();
+    await waitFor(
+      async () => bodies.length,
+      (length) => length === 2,
+    );
     client.send(frame(frameType.reset, 0, 1, word(8)), frame(frameType.data, flag.endStream, 3, utf8("half")));
     assert.deepEqual(await Promise.all(bodies), ["connection-closed", "connection-closed"]);
   });
@@ -131,11 +134,14 @@ describe("the streams of an HTTP/2 connection", () => {
   it("HTTP/2 streams of one connection block concurrently, and a reset cancels only its own request", async (test) => {
     const waiting: DirectRequest[] = [];
     const released = deferred<DirectResponse>();
-    const direct = (request: DirectRequest) => (waiting.push(request) > 0 ? released.promise : undefined);
+    const allWait = deferred<void>();
+    const direct = (request: DirectRequest) => {
+      if (waiting.push(request) === streamsPerConnectionMax) allWait.resolve();
+      return released.promise;
+    };
     const client = await (await serving(test, { direct }, 1)).peer();
     client.send(...ids(streamsPerConnectionMax).map((id) => requestFrame(id)));
-    await client.ping();
-    assert.equal(waiting.length, streamsPerConnectionMax);
+    await allWait.promise;
     const gone = cancelled(waiting[0] as DirectRequest);
     client.send(frame(frameType.reset, 0, 1, word(8)));
     await gone;
