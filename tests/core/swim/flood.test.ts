@@ -51,7 +51,11 @@ describe("gossip under a flood", () => {
       clock: { ...createClock(), monotonic: () => now },
       crypto: platformCrypto,
       streams: { listen: async () => ({ local: { port: 1 } }) },
-      datagrams: { bind: async (_at: unknown, onPacket: typeof receive) => void (receive = onPacket) },
+      datagrams: {
+        async bind(_at: unknown, onPacket: typeof receive) {
+          receive = onPacket;
+        },
+      },
     };
     const machine = {
       wakeAt: Number.POSITIVE_INFINITY,
