@@ -166,7 +166,7 @@ export class ServerStream implements Http2ServerStream {
       // A reset stops a client that is still sending (RFC 9113, 8.1). It must not overtake the last
       // frame, which the runtime sends in a later turn.
       await new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
-      if (stream.state.remoteClose === 0) this.reset(noError);
+      if (this.#isOpen && stream.state.remoteClose === 0) this.reset(noError);
     }
     this.lost();
     stream.resume();
