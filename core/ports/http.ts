@@ -82,6 +82,11 @@ export interface DirectRequest {
    * Throws as `body` rejects. Left out where the body is in memory already.
    */
   bodyPieces?(bytesMax: number): AsyncIterable<Bytes>;
+  /**
+   * Charges the client for `length` bytes of memory until the request ends. False without room.
+   * Left out where clients have no budget.
+   */
+  reserve?(length: number): boolean;
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
 }

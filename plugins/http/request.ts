@@ -3,10 +3,17 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, copyOfText } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { jsonBodyLimits } from "../../core/types/work-limits.ts";
 import type { HttpRequest } from "./route.ts";
 import type { QueryValues } from "./query-string.ts";
 import { hotTargetBytesMax, type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
 import type { SharedReplyRead } from "./shared.ts";
+
+const comma = 0x2c;
+/** The memory of a value of a JSON body, decoded and encoded again for a server. */
+const decodedValueBytes = 256;
+/** The charge for a request covers so many. */
+const unreservedValuesMax = 32;
 
 /** The request that a route gets: the one that arrived, with its target parsed. */
 export class ParsedRequest implements HttpRequest {
@@ -61,7 +68,19 @@ export class ParsedRequest implements HttpRequest {
 
   body(bytesMax: number): Promise<Bytes> {
     const declared = Number(this.#request.header("content-length") ?? 0);
-    return declared > bytesMax ? Promise.reject(bodyTooLargeError(declared, bytesMax)) : this.#request.body(bytesMax);
+    if (declared > bytesMax) return Promise.reject(bodyTooLargeError(declared, bytesMax));
+    const body = this.#request.body(bytesMax);
+    // The value of a key is the only long body that is not decoded.
+    return this.path.startsWith("/v1/kv/") ? body : body.then((bytes) => this.#reserveDecoded(bytes));
+  }
+
+  /** A few bytes of JSON can become a record, which is held until a server has responded. */
+  #reserveDecoded(body: Bytes): Bytes {
+    let values = 0;
+    for (let at = body.indexOf(comma); at >= 0 && values < jsonBodyLimits.values; at = body.indexOf(comma, at + 1)) values++;
+    if (values > unreservedValuesMax && this.#request.reserve?.(values * decodedValueBytes) === false)
+      throw new AgentError("rate-limited", { message: "Too little memory is left for this client. Try again later" });
+    return body;
   }
 
   async *bodyPieces(bytesMax: number): AsyncGenerator<Bytes> {

@@ -82,7 +82,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     const { account } = this.#client;
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
     if ("reason" in head) return this.refuse(head);
-    const request = new IncomingRequest(head, this.#client.address, this.#bodyOf(head));
+    const request = new IncomingRequest(head, this.#client, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
       const turn = this.turn();

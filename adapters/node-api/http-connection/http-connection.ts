@@ -316,7 +316,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       this.#refuse(parseFailureOf(error));
       return;
     }
-    const request = new IncomingRequest(head, this.#client.address, body);
+    const request = new IncomingRequest(head, this.#client, body);
     this.#request = request;
     this.#requestBytes = headCopies * head.length + (body instanceof Uint8Array ? body.buffer.byteLength : 0);
     if (this.#ended) request.clientGone();

@@ -5,6 +5,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type RequestBody, bodyTooLargeError } from "./body.ts";
+import type { Client } from "./clients.ts";
 import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
@@ -23,13 +24,16 @@ export class IncomingRequest implements DirectRequest {
   readonly lines: string;
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
+  readonly #account: Client["account"];
+  #reservedBytes = 0;
   #gone = false;
   #cancel: CancelSource | undefined;
 
-  constructor(head: RequestHead, from: Address, body: Bytes | RequestBody) {
+  constructor(head: RequestHead, { address, account }: Client, body: Bytes | RequestBody) {
     this.method = head.method;
     this.target = head.target;
-    this.from = from;
+    this.from = address;
+    this.#account = account;
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
@@ -66,8 +70,16 @@ export class IncomingRequest implements DirectRequest {
     yield* body instanceof Uint8Array ? [await this.body(bytesMax)] : body.pieces(bytesMax);
   }
 
-  /** Gives back what the body holds. Called when the handler has ended, whatever the outcome. */
+  reserve(length: number): boolean {
+    if (!this.#account.take(length)) return false;
+    this.#reservedBytes += length;
+    return true;
+  }
+
+  /** Gives back what the request holds. Called when the handler has ended, whatever the outcome. */
   release(): void {
+    if (this.#reservedBytes > 0) this.#account.give(this.#reservedBytes);
+    this.#reservedBytes = 0;
     if (!(this.#body instanceof Uint8Array)) this.#body.drop();
     this.#body = emptyBytes;
   }
