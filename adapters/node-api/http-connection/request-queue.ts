@@ -6,6 +6,8 @@ import type { Millis } from "../../../core/types/ids.ts";
 const busyMax: Millis = 10;
 /** The most requests that leave the queue in one iteration. */
 const begunAtOnceMax = 64;
+/** Follows an iteration that used up its time. Deno rarely reads sockets while tasks are ready. */
+const idleTime: Millis = 1;
 /** The time that each address gets in a round. */
 const quantum: Millis = 1;
 
@@ -88,11 +90,16 @@ export class RequestQueue {
         last = client && { client, begunAt: now };
         return;
       }
-      this.#isPlanned = false;
-      if (this.#length > 0) this.#plan();
-      else this.#clients.clear();
+      if (now < end || this.#length === 0) this.#planAgain();
+      else this.#clock.after(idleTime, () => this.#planAgain());
     };
     for (let count = tasksLeft; count > 0; count--) runSoon(this.#clock, task);
+  }
+
+  #planAgain(): void {
+    this.#isPlanned = false;
+    if (this.#length > 0) this.#plan();
+    else this.#clients.clear();
   }
 
   #beginNext(): WaitingClient | undefined {
