@@ -13,8 +13,6 @@ import { flag, frame, frameType, preface, word } from "./http2-peer.ts";
 export interface Attack {
   /** Default: it reads all that it gets. */
   readonly reads?: "never" | "slowly";
-  /** Between two packets of UDP, in milliseconds. Default: 1. */
-  readonly pause?: number;
   /** The connection stays open after the last piece. */
   pieces(): Iterable<Uint8Array>;
 }
@@ -63,7 +61,7 @@ async function sendPackets(from: string, port: number, attack: Attack, signal: A
   let sent = 0;
   for (const piece of attack.pieces()) {
     if (signal.aborted) break;
-    await new Promise((resolve) => socket.send(piece, port, host, () => setTimeout(resolve, attack.pause ?? 1)));
+    await new Promise((resolve) => socket.send(piece, port, host, () => setTimeout(resolve, 1)));
     sent += piece.length;
   }
   socket.close();
@@ -92,8 +90,8 @@ const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
 export const largeKeys = `${"large".repeat(40)}/`;
-/** Of one connection of HTTP. Each takes time, for which listeners have no budget. */
-const largeRequestsMax = 2;
+/** Of one connection of HTTP. Deno rarely reads its sockets while it is busy, and others wait. */
+const largeRequestsMax = process.env["CONSUL_RUNTIME"] === "deno" ? 2 : undefined;
 let serial = 0;
 /** Readers share the response for all keys, but each prefix has its own. */
 const largePrefix = (): string => largeKeys.slice(0, 1 + (serial++ % largeKeys.length));
@@ -244,6 +242,5 @@ export const gossipStreamAttacks: Record<string, Attack> = {
 
 export const gossipPacketAttacks: Record<string, Attack> = {
   [malformed]: sends("", filler.subarray(0, 60_000)),
-  // Each packet takes milliseconds, and the gossip port has no budget of time.
-  "uses compression": { ...sends("", compressPayload(Buffer.alloc(500_000, 0xff))), pause: 200 },
+  "uses compression": sends("", compressPayload(Buffer.alloc(500_000, 0xff))),
 };
