@@ -59,7 +59,7 @@ export interface MemoryBudgetOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly cacheBudget: Pick<CacheBudget, "bytes" | "trim">;
-  readonly catalog: Pick<Catalog, "isGrownBy" | "unsharedBytes">;
+  readonly catalog: Pick<Catalog, "estimatedSnapshotBytes" | "isGrownBy" | "unsharedBytes">;
   /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
   readonly logBytes: () => number;
   /** The memory of connections. It does not count, or any caller could have writes refused. */
@@ -260,7 +260,10 @@ export class MemoryBudget {
     const { memory, catalog, logBytes, connectionBytes } = this.#options;
     const { heap, total } = (memory as Memory).used();
     const { indexes, values } = catalog.unsharedBytes;
-    return { heap: heap + indexes, total: Math.max(0, total - logBytes() - connectionBytes()) + values };
+    const withoutLog = Math.max(0, total - logBytes());
+    // Connections are charged more than they use, and the excess must not hide the catalog.
+    const data = Math.max(withoutLog - connectionBytes(), Math.min(withoutLog, catalog.estimatedSnapshotBytes));
+    return { heap: heap + indexes, total: data + values };
   }
 
   /** The figures of the budget that is nearer to its end. */

@@ -24,7 +24,7 @@ const web = (status: string, output: string) =>
 
 /** A container of 300 MiB, of which the data may take 100. Sizes are in MiB. */
 function server() {
-  const state = { live: 10, garbage: 0, log: 0, connections: 0, now: 0, collections: 0 };
+  const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
   const cacheBudget = new CacheBudget({ clock: { monotonic: () => state.now } });
@@ -42,7 +42,7 @@ function server() {
     catalog,
     cacheBudget,
     logBytes: () => state.log * mebibyte,
-    connectionBytes: () => state.connections * mebibyte,
+    connectionBytes: () => (state.connections + state.overcharged) * mebibyte,
   });
   const tickAfter = (millis: number) => {
     state.now += millis;
@@ -89,6 +89,15 @@ describe("MemoryBudget", () => {
     tickAfter(5000);
     budget.admit(put("a", ""), mebibyte);
     assert.deepEqual(levels, []);
+  });
+
+  it("a full MemoryBudget stays full while connections are charged more memory than they use", () => {
+    const { state, catalog, budget, tickAfter } = server();
+    const value = "x".repeat(mebibyte);
+    for (let key = 0; key < 44; key++) catalog.apply(catalog.lastIndex + 1, put(`${key}`, value));
+    Object.assign(state, { live: 46, overcharged: 40 });
+    tickAfter(2000);
+    assert.throws(() => budget.admit(put("a", ""), 10), { code: "insufficient-memory" });
   });
 
   it("MemoryBudget evicts cached entries instead of rejecting a write, and keeps them while there is room", () => {
