@@ -69,6 +69,8 @@ const mergedAtOnceMax = 256;
  * iteration of the event loop. Bun does nothing else until a socket has no more packets.
  */
 const packetTimeMax: Millis = 10;
+/** One packet counts for no more, because its time may include a pause such as a collection. */
+const singlePacketTimeMax: Millis = packetTimeMax / 2;
 
 export class GossipDriver {
   readonly #ports: DriverPorts;
@@ -244,7 +246,7 @@ export class GossipDriver {
     if (spent >= packetTimeMax) return;
     const begun = clock.monotonic();
     this.#handlePacket(packet);
-    const time = clock.monotonic() - begun;
+    const time = Math.min(clock.monotonic() - begun, singlePacketTimeMax);
     if (time === 0) return;
     if (this.#packetTime.size === 0) runSoon(clock, () => this.#packetTime.clear());
     this.#packetTime.set(packet.from.host, spent + time);

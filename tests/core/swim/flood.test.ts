@@ -12,6 +12,37 @@ import { messageType } from "../../../core/swim/wire.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { platformCrypto } from "./support.ts";
 
+async function runningDriver(timeOfPacket: (index: number) => number) {
+  let now = 0;
+  let receive: (packet: Packet) => void = () => {};
+  const senders: string[] = [];
+  const ports = {
+    clock: { ...createClock(), monotonic: () => now },
+    crypto: platformCrypto,
+    streams: { listen: async () => ({ local: { port: 1 } }) },
+    datagrams: {
+      async bind(_at: unknown, onPacket: typeof receive) {
+        receive = onPacket;
+      },
+    },
+  };
+  const machine = {
+    wakeAt: Number.POSITIVE_INFINITY,
+    takePackets: () => [],
+    takeStreamRequests: () => [],
+    step(_now: number, input: SwimInput) {
+      if (input.kind !== "datagram") return;
+      now += timeOfPacket(senders.length);
+      senders.push(input.from.host);
+    },
+  };
+  const driver = new GossipDriver(ports as unknown as DriverPorts, { keyring: new Keyring() });
+  await driver.bind({ host: "", port: 1 });
+  driver.run(machine as unknown as GossipMachine, () => {});
+  const send = (host: string) => receive({ from: { host, port: 1 }, payload: Uint8Array.of(messageType.user, 0), receivedAt: 0 });
+  return { send, senders };
+}
+
 describe("gossip under a flood", () => {
   it("readStream unpacks a long message in turns, and stops when its memory is refused", async () => {
     let [charged, pauses] = [0, 0];
@@ -44,36 +75,16 @@ describe("gossip under a flood", () => {
   });
 
   it("GossipDriver drops the packets of an address that has used up its time, until other work has run", async () => {
-    let now = 0;
-    let receive: (packet: Packet) => void = () => {};
-    const senders: string[] = [];
-    const ports = {
-      clock: { ...createClock(), monotonic: () => now },
-      crypto: platformCrypto,
-      streams: { listen: async () => ({ local: { port: 1 } }) },
-      datagrams: {
-        async bind(_at: unknown, onPacket: typeof receive) {
-          receive = onPacket;
-        },
-      },
-    };
-    const machine = {
-      wakeAt: Number.POSITIVE_INFINITY,
-      takePackets: () => [],
-      takeStreamRequests: () => [],
-      step(_now: number, input: SwimInput) {
-        if (input.kind === "datagram") senders.push(input.from.host);
-        now += 6;
-      },
-    };
-    const driver = new GossipDriver(ports as unknown as DriverPorts, { keyring: new Keyring() });
-    await driver.bind({ host: "", port: 1 });
-    driver.run(machine as unknown as GossipMachine, () => {});
-    const send = (host: string) =>
-      receive({ from: { host, port: 1 }, payload: Uint8Array.of(messageType.user, 0), receivedAt: 0 });
+    const { send, senders } = await runningDriver(() => 6);
     for (const host of ["a", "a", "a", "b"]) send(host);
     await new Promise((resolve) => setImmediate(resolve));
     send("a");
     assert.deepEqual(senders, ["a", "a", "b", "a"]);
+  });
+
+  it("GossipDriver keeps the packets that follow a single pause of the process", async () => {
+    const { send, senders } = await runningDriver((index) => (index === 0 ? 200 : 0.1));
+    for (let count = 0; count < 20; count++) send("a");
+    assert.equal(senders.length, 20);
   });
 });
