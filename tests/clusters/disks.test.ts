@@ -176,8 +176,20 @@ describe("a server whose disk is full", () => {
     for (const disk of disks) disk.remove();
   });
 
+  /** If the leader still took another disk for full, a majority would lack room for the load. */
+  async function untilAllReportRoom(): Promise<void> {
+    const hasRoom = ({ Disk }: { Disk?: Record<"FreeBytes" | "NeededBytes", number> }) =>
+      Disk === undefined || Disk.FreeBytes >= Disk.NeededBytes;
+    await waitForResponse(
+      (await group.leader()).ports.http,
+      "/v1/operator/autopilot/health",
+      ({ status, body }) => status === 200 && JSON.parse(body).Servers.every(hasRoom),
+    );
+  }
+
   for (const role of ["follower", "leader"] as const)
     it(`a ${role} with a full disk reports the error, serves fresh reads, and recovers without a restart`, async () => {
+      await untilAllReportRoom();
       const load = new Load(group, role, random);
       await load.acknowledged(between);
       const full = role === "leader" ? await group.leader() : await group.follower();
@@ -209,6 +221,7 @@ describe("a server whose disk is full", () => {
 
   it("a lagging server with a full disk installs a snapshot in memory, and saves it once there is space", async (test) => {
     if (!disks.every(({ isMounted }) => isMounted)) return test.skip("needs a tmpfs");
+    await untilAllReportRoom();
     const load = new Load(group, "unsaved", random);
     const full = await group.follower();
     await group.kill(full);
