@@ -10,16 +10,12 @@ import { durableMarkFileName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
-import { cLibrary } from "../node-api/c-library.ts";
+import { tryFlock } from "../node-api/file-lock.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
 import { withFileHandle, nodeFileSystem, openRegularFile } from "../node-api/file-system.ts";
 import { isGranted, readOptionalText } from "../node-api/permissions.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
-
-/** The values of LOCK_SH | LOCK_NB and of EWOULDBLOCK on Linux. */
-const sharedWithoutWaiting = 1 | 4;
-const wouldBlock = 11;
 
 /** Implements `DataDirectoryAccess` of the command line. */
 export function createDataDirInspector({ host, clock }: { readonly host: Host; readonly clock: Clock }) {
@@ -36,11 +32,9 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       if (process.platform !== "linux" || !isGranted({ name: "ffi" })) return undefined;
       return withFileHandle(await openRegularFile(nodeFileSystem, path, "read"), async ({ fd }) => {
         try {
-          const { flock, errno } = cLibrary();
-          if (flock(fd, sharedWithoutWaiting) === 0) return false;
-          return errno() === wouldBlock ? true : undefined;
+          return !tryFlock(fd, "shared");
         } catch {
-          return undefined; // Node without koffi
+          return undefined; // Node without koffi, or a file system without locks
         }
       });
     },

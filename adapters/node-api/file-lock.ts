@@ -11,8 +11,8 @@ import { type FileHandle, type FileSystem, openRegularFile } from "./file-system
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
 
-/** The values of LOCK_EX | LOCK_NB and of EWOULDBLOCK on Linux. */
-const exclusiveWithoutWaiting = 2 | 4;
+/** The values of LOCK_SH and LOCK_EX with LOCK_NB, and of EWOULDBLOCK on Linux. */
+const flockOperations = { shared: 1 | 4, exclusive: 2 | 4 } as const;
 const wouldBlock = 11;
 
 /** O_EXLOCK, and libuv's UV_FS_O_EXLOCK. With these flags, `open` takes the lock. */
@@ -66,7 +66,7 @@ export async function tryLockFile(
   };
   try {
     denoFile = await denoFiles?.open(path, { write: true, append: false });
-    if (lockFlag !== undefined || (await (denoFile?.tryLock(true) ?? tryFlock(file.fd)))) return { close };
+    if (lockFlag !== undefined || (await (denoFile?.tryLock(true) ?? tryFlock(file.fd, "exclusive")))) return { close };
   } catch (cause) {
     await close();
     throw new Error(`its file system needs a file lock: ${goErrorText(cause)}. Correct that, or use a local disk`, { cause });
@@ -89,9 +89,10 @@ async function giveToDirectoryOwner(file: FileHandle, path: string): Promise<Fil
   return file;
 }
 
-function tryFlock(descriptor: number): boolean {
+/** Linux only. False if another process has a conflicting lock. Throws if it cannot tell. */
+export function tryFlock(descriptor: number, mode: keyof typeof flockOperations): boolean {
   const { flock, errno } = cLibrary();
-  if (flock(descriptor, exclusiveWithoutWaiting) === 0) return true;
+  if (flock(descriptor, flockOperations[mode]) === 0) return true;
   const number = errno();
   if (number !== wouldBlock) throw new Error(`the file system refuses flock(2) with error number ${number}`);
   return false;
