@@ -46,23 +46,18 @@ export function* lzwEncodeInSteps(plain: Bytes, leadingClear = true): Steps<Byte
   return packed.finish();
 }
 
+/** About a millisecond of work, in bytes that are read and written. */
+const decodedBetweenPauses = 128 * 1024;
+
 /**
  * Undefined when `packed` is not a whole stream, or would unpack to more than `bytesMax`.
  *
  * Each code stands for a string that is already in the output. The table holds the string's
  * position and length. So even if a few kilobytes unpack to megabytes, that costs no more than
  * copying the megabytes.
- */
-export function lzwDecode(packed: Bytes, bytesMax: number): Bytes | undefined {
-  return finish(lzwDecodeInSteps(packed, bytesMax));
-}
-
-/** About a millisecond of work, in bytes that are read and written. */
-const decodedBetweenPauses = 128 * 1024;
-
-/**
- * As {@link lzwDecode}, for input of any length. `charge` hears of the bytes that were unpacked
- * since its last call, before each pause and at the end. It may throw.
+ *
+ * `charge` hears of the bytes that were unpacked since its last call, before each pause and at the
+ * end. It may throw.
  */
 export function* lzwDecodeInSteps(
   packed: Bytes,

@@ -2,11 +2,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fc } from "../../support/property.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
-import { lzwDecode, lzwEncode } from "../../../core/codec/lzw.ts";
+import { lzwDecodeInSteps, lzwEncode } from "../../../core/codec/lzw.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { ceilLog10, ceilLog2, log10, log2 } from "../../../core/structures/log2.ts";
 import { toHex, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf } from "../swim/support.ts";
+
+const lzwDecode = (packed: Uint8Array, bytesMax: number) => finish(lzwDecodeInSteps(packed, bytesMax));
 
 interface Case {
   readonly name: string;
@@ -45,7 +48,7 @@ describe("lzw", () => {
     );
   });
 
-  it("lzwDecode rejects oversized output, truncated input and unassigned codes", () => {
+  it("lzwDecodeInSteps rejects oversized output, truncated input and unassigned codes", () => {
     const packed = lzwEncode(new Uint8Array(1000));
     assert.equal(lzwDecode(packed, 999), undefined);
     assert.equal(lzwDecode(packed.subarray(0, packed.length - 1), 1000), undefined);
@@ -53,7 +56,7 @@ describe("lzw", () => {
     assert.equal(lzwDecode(Uint8Array.of(0xff, 0xff, 0xff), 10), undefined);
   });
 
-  it("lzwDecode never exceeds its output limit on random bytes", () => {
+  it("lzwDecodeInSteps never exceeds its output limit on random bytes", () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 3000 }), (noise) => assert.ok((lzwDecode(noise, 500)?.length ?? 0) <= 500)));
   });
 });
