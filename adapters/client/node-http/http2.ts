@@ -28,7 +28,7 @@ const controlFramesMax = 10_000;
 /** Most of a body that may wait in the runtime. The window of a stream has 64 KiB. */
 const unreadBytesMax = 1024 * 1024;
 /** The content of a frame keeps at most so many times its own length in memory. */
-const keptAlongMax = 8;
+const retainedRatioMax = 8;
 const { NGHTTP2_FLAG_END_STREAM, NGHTTP2_FLAG_PADDED, NGHTTP2_REFUSED_STREAM } = http2.constants;
 
 /** Waits for the server's settings, which prove that it speaks HTTP/2 and limit the streams. */
@@ -173,7 +173,7 @@ class ResponseBody {
     return this.#hasLastFrame && this.#bytesExpected === 0;
   }
 
-  get isOverdrawn(): boolean {
+  get exceedsWindow(): boolean {
     return this.#bytesExpected > unreadBytesMax;
   }
 
@@ -227,9 +227,9 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
       const body = type === frameType.data || type === frameType.headers ? bodies.get(id) : undefined;
       body?.expect(type === frameType.data ? length - padding : 0, isLast);
       if (body === undefined && type !== frameType.windowUpdate) controlFrames++;
-      if (body?.isOverdrawn || controlFrames > controlFramesMax) return void socket.destroy();
+      if (body?.exceedsWindow || controlFrames > controlFramesMax) return void socket.destroy();
       // The content is a view, which keeps all bytes that the session got with it in memory.
-      if (type === frameType.data && !isLast && keptAlongMax * (end - at) < bytes.length) {
+      if (type === frameType.data && !isLast && retainedRatioMax * (end - at) < bytes.length) {
         pass(bytes.subarray(from, at));
         pass(Buffer.from(new Uint8Array(bytes.subarray(at, end)).buffer));
         from = end;
