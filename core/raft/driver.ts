@@ -503,6 +503,7 @@ export class RaftDriver {
         this.#metrics.onWritten(write.entries.length, this.#clock.monotonic() - begun, this.#machine.role);
         const isProgress = this.#machine.cannotWrite || write.entries.length > 0;
         this.feed({ kind: "written", ticket });
+        this.#noteCommitted();
         if (this.#machine.lacksSnapshot) this.#writing = this.#saveLacking();
         else if (isProgress) this.#onProgress();
       },
@@ -550,11 +551,16 @@ export class RaftDriver {
       this.#requests.release(last.index);
       begun = now;
     }
-    this.#options.store.noteCommitted?.(Math.min(this.#machine.appliedIndex, this.#machine.durableIndex));
+    this.#noteCommitted();
     this.#takeDueSnapshot();
     for (const event of this.#machine.takeEvents()) this.#onEvent(event);
     // If more entries wait, let everything else that is ready run first.
     if (this.#machine.appliedIndex < this.#machine.applicableIndex) this.#applyAgain = this.#clock.after(0, this.#onApplyAgain);
+  }
+
+  /** Both lanes call this, because a follower may apply an entry before or after it is durable. */
+  #noteCommitted(): void {
+    this.#options.store.noteCommitted?.(Math.min(this.#machine.appliedIndex, this.#machine.durableIndex));
   }
 
   readonly #onApplyAgain = (): void => {
