@@ -9,7 +9,7 @@ const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "deplo
 const builtPlayground = "docs/playground.html";
 /** These variables change what a job tests, or when it fails. */
 const settings = [
-  /^(?:CI|NODE_OPTIONS|PEERS|CHROMIUM|BROWSER_TIMEOUT|CONSUL_AS_EXECUTABLE|DENORT_BIN|FUZZ)$/,
+  /^(?:CI|NODE_OPTIONS|PEERS|CONSUL_1_21|CHROMIUM|BROWSER_TIMEOUT|CONSUL_AS_EXECUTABLE|DENORT_BIN|FUZZ)$/,
   /^(?:REWRITE|UPDATE_CASES|RECORD_SAMPLE|DIFFERENTIAL_REPORT)$/,
   /^(?:TEST|HISTORY|GO|SIM|MESH|TURNS)_/,
   /(?:SEEDS?|ROUNDS)$/,

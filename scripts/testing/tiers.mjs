@@ -5,6 +5,9 @@ import { runtimeNames } from "../setup/runtimes.mjs";
 
 const tiers = ["default", "all", "long"];
 
+/** These tests need the executable that the variable CONSUL_1_21 names. */
+const ofConsul121 = /^interop\/consul-1\.21\//;
+
 /**
  * The first row that matches the name of a test file decides. `once` is the first tier that runs
  * the file, on the calling runtime or the one in `only`. `everywhere` is the first tier that runs
@@ -20,6 +23,7 @@ const rows = [
   { files: /^soak\//, once: "long", only: "node", runsAlone: true },
   // Only this tier installs the two programs, which are large.
   { files: /^interop\/(?:nomad|vault)$/, once: "long", everywhere: "long" },
+  { files: ofConsul121, once: "long" },
   // Only this tier installs Kubernetes and the programs that build images.
   { files: /^kubernetes\//, once: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
@@ -164,6 +168,7 @@ function testJob(suite, runtime, tier) {
     runner: drivenByNode.test(suite.name) ? "node" : runtime,
     programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
     hasOwnNetwork: ownNetwork.test(suite.name),
+    needsConsul121: ofConsul121.test(suite.name),
     downloads: downloads.test(suite.name),
     env: { TEST_TIER: tier },
   };

@@ -18,6 +18,18 @@ export function findPeer(name: PeerName): Found {
   return findAmongPeers([`bin/${name}`, name], missing);
 }
 
+/**
+ * The executable of Consul 1.21 that the variable CONSUL_1_21 names. No package registry has it, so
+ * it may be missing on CI, too. Only the tests in tests/interop/consul-1.21 may call this.
+ */
+export function findConsul121(): Found {
+  const path = process.env["CONSUL_1_21"];
+  if (path) return { path };
+  const missing = "CONSUL_1_21 does not name an executable of Consul 1.21";
+  console.log(`SKIPPED: ${missing}`);
+  return { missing };
+}
+
 /** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client. */
 export function findGoTests(goPackage: string): Found {
   const missing = "the tests of Consul's Go client are not there (scripts/go-client compiles them)";
