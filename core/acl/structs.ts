@@ -28,8 +28,8 @@ export interface StructWriter<Value> {
   duration(duration: Millis): Value;
   hash(base64: string): Value;
   json(object: JsonObject): Value;
-  /** The field for the variable of a template, which Consul spells in lower case only in JSON. */
-  readonly variableField: "Name" | "name";
+  /** The variables of a template. `name` is "" if it takes none. */
+  variables(name: string): JsonObject;
 }
 
 /** Missing fields are read as empty. */
@@ -158,7 +158,7 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
       Selector: rule.selector,
       BindType: rule.bindType,
       BindName: rule.bindName,
-      ...withoutEmpty({ BindVars: writeVariables(rule.bindVariable, to) }),
+      ...(rule.bindVariable !== "" && { BindVars: to.variables(rule.bindVariable) }),
     }),
     read: (from) => ({
       ...readHead(from, "ID"),
@@ -174,8 +174,6 @@ const shapes: { readonly [Table in AclTable]: Shape<Table> } = {
 const readHead = (from: StructReader, idField: string) => ({ id: from.text(idField), description: from.text("Description") });
 const readLink = (from: StructReader): PolicyOrRoleLink => ({ id: from.text("ID"), name: from.text("Name") });
 const writeLink = ({ id, name }: PolicyOrRoleLink): JsonObject => ({ ID: id, Name: name });
-const writeVariables = (name: string, to: StructWriter<unknown>): JsonObject => withoutEmpty({ [to.variableField]: name });
-
 function writeSources(sources: RuleSources, roles: readonly PolicyOrRoleLink[], to: StructWriter<unknown>): JsonObject {
   return withoutEmpty({
     Policies: sources.policies.map(writeLink),
@@ -188,7 +186,7 @@ function writeSources(sources: RuleSources, roles: readonly PolicyOrRoleLink[], 
       withoutEmpty({
         TemplateID: templateId(template),
         TemplateName: template,
-        TemplateVariables: writeVariables(name, to),
+        TemplateVariables: to.variables(name),
         Datacenters: datacenters,
       }),
     ),

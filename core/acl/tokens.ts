@@ -1,5 +1,6 @@
 /** Makes the records of tokens, among them those that servers issue to agents. */
-import type { UnindexedAclRecord } from "../catalog/model/acl-records.ts";
+import type { Catalog } from "../catalog/catalog.ts";
+import type { TokenRecord, UnindexedAclRecord } from "../catalog/model/acl-records.ts";
 import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
 import { toBase64, toHex, utf8 } from "../types/bytes.ts";
@@ -42,23 +43,33 @@ export function newToken({ crypto, clock }: Ports, fields: Partial<UnindexedAclR
   });
 }
 
-/** A token that may write one node, and read what DNS shows. */
+/**
+ * A token that may write one node, and read what DNS shows. Its accessor has a random end, because
+ * a secondary datacenter of Consul stops replicating tokens if an accessor gets another secret.
+ */
 export function newAgentToken(ports: Ports, agent: AgentIdentity, description: string): UnindexedAclRecord<"tokens"> {
+  const prefix = agentAccessorPrefix(ports.crypto, agent);
   return newToken(ports, {
-    id: agentTokenAccessor(ports.crypto, agent),
+    id: prefix + uuid(ports.crypto).slice(prefix.length),
     description,
     nodeIdentities: [{ node: agent.node, datacenter: agent.datacenter }],
     templatedPolicies: [{ template: "builtin/dns", name: "", datacenters: [] }],
   });
 }
 
-/**
- * A hash of the node's name, whose case the catalog ignores. So the log, which creates a record
- * only once, decides between two claims to a name.
- */
-export function agentTokenAccessor(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
+/** The oldest token that was made for `agent`. So the log decides between two claims to a name. */
+export function findAgentToken(
+  { catalog, crypto }: { readonly catalog: Pick<Catalog, "evaluate">; readonly crypto: Crypto },
+  agent: AgentIdentity,
+): TokenRecord | undefined {
+  const { result } = catalog.evaluate<"aclTokens">({ kind: "aclTokens", idPrefix: agentAccessorPrefix(crypto, agent) });
+  return [...result].sort((left, right) => left.createIndex - right.createIndex)[0];
+}
+
+/** A hash of the node's name, whose case the catalog ignores, as four groups of a UUID. */
+function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
   const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldCase(node)}`));
-  return toHex(hash.digest().subarray(0, 16)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  return toHex(hash.digest().subarray(0, 10)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 /**

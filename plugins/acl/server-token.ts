@@ -1,9 +1,9 @@
 /** `acl.issue_agent_tokens`: a server makes the token of its own node. */
 import {
   type AgentIdentity,
-  agentTokenAccessor,
   type Catalog,
   type Consistency,
+  findAgentToken,
   newAgentToken,
   rejected,
   topics,
@@ -18,7 +18,7 @@ import {
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { findRecord, type AclRecordDependencies } from "./records.ts";
+import type { AclRecordDependencies } from "./records.ts";
 
 interface IssuerOptions extends AclRecordDependencies {
   readonly catalog: Pick<Catalog, "evaluate" | "watches">;
@@ -60,8 +60,8 @@ export class ServerTokenIssuer {
 
   #look(pause: Millis): void {
     if (this.#unwatch === undefined) return;
-    const { crypto, clock, tokens } = this.#options;
-    const token = findRecord(this.#options, "tokens", agentTokenAccessor(crypto, this.#self));
+    const { clock, tokens } = this.#options;
+    const token = findAgentToken(this.#options, this.#self);
     if (token !== undefined) tokens.adopt(token.secret);
     else this.#attempt ??= clock.after(pause, () => void this.#createOwn());
   }
@@ -82,6 +82,9 @@ export class ServerTokenIssuer {
 
   async #create(): Promise<void> {
     const { store } = this.#options;
+    // After a start, the catalog may not have reached the existing token yet.
+    await store.fresh("default");
+    if (findAgentToken(this.#options, this.#self) !== undefined) return;
     const record = newAgentToken(this.#options, this.#self, `Agent token of the server ${this.#self.node}`);
     const result = await store.write({ kind: "aclPut", table: "tokens", index: 0, record });
     if (result.kind === "rejected") throw rejected(result.message);

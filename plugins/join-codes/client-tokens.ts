@@ -2,7 +2,7 @@
 import {
   type AclCommand,
   type AgentIdentity,
-  agentTokenAccessor,
+  findAgentToken,
   foldCase,
   type JoinCodeUse,
   newAgentToken,
@@ -43,6 +43,7 @@ export class ClientAgentTokenIssuer {
       const client = { role: "client", datacenter: config.datacenter, node: use.node } as const;
       const record = newAgentToken(this.#options, client, descriptionOf(use));
       await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
+      if (this.#find("client", name)?.id !== record.id) await this.#write({ kind: "aclDelete", table: "tokens", id: record.id });
     }
     return this.#madeFor(use) !== undefined;
   }
@@ -59,9 +60,7 @@ export class ClientAgentTokenIssuer {
   }
 
   #find(role: AgentIdentity["role"], node: string): TokenRecord | undefined {
-    const { catalog, config, crypto } = this.#options;
-    const id = agentTokenAccessor(crypto, { role, datacenter: config.datacenter, node });
-    return catalog.evaluate<"aclToken">({ kind: "aclToken", id }).result;
+    return findAgentToken(this.#options, { role, datacenter: this.#options.config.datacenter, node });
   }
 
   async #write(command: AclCommand): Promise<void> {

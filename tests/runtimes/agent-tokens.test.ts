@@ -159,6 +159,16 @@ describe("a join code under TLS and ACLs", () => {
 });
 
 describe("a server that issues agent tokens", () => {
+  it("an agent token that is made again has another accessor, because Consul cannot replicate a changed secret", async () => {
+    await using at = await cluster();
+    const code = await at.joinCode(2);
+    const accessorOf = async (secret: string) => (await at.json("GET", "acl/token/self", undefined, secret)).AccessorID;
+    const first = await tokenFor(code, "web");
+    const firstAccessor = await accessorOf(first);
+    await at.revoke(first);
+    assert.notEqual(await accessorOf(await tokenFor(code, "web")), firstAccessor);
+  });
+
   it("a server with issue_agent_tokens replaces its own deleted token, and keeps it from anonymous HTTP reads", async () => {
     await using at = await cluster();
     const own = async () => at.server.api.tokens.get("dns");

@@ -137,6 +137,8 @@ export type AclQuery =
       readonly isLocal?: boolean;
       /** Spares a server's own catalog the look at all other tokens. It does not travel by RPC. */
       readonly ids?: readonly string[];
+      /** Like `ids`, for the tokens whose ID begins with this. */
+      readonly idPrefix?: string;
     }
   | { readonly kind: "aclPolicy"; readonly by: "id" | "name"; readonly value: string }
   | { readonly kind: "aclPolicies" }

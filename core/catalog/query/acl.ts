@@ -148,8 +148,9 @@ function* list(acl: AclTables, query: QueryOf<AclListQueryKind>): Steps<AclQuery
   }
 }
 
-function candidates({ tokens }: AclTables, { ids, authMethod }: QueryOf<"aclTokens">): readonly TokenRecord[] {
+function candidates({ tokens }: AclTables, { ids, idPrefix, authMethod }: QueryOf<"aclTokens">): readonly TokenRecord[] {
   if (authMethod) return tokens.by("authMethod", caseInsensitiveKey(authMethod));
+  if (idPrefix) return tokens.withKeyPrefix(caseInsensitiveKey(idPrefix));
   if (ids === undefined || ids.length > lookedUpMax) return tokens.rows();
   return [...new Set(ids.map((id) => caseInsensitiveKey(id)))].sort().flatMap((key) => tokens.get(key) ?? []);
 }

@@ -90,6 +90,11 @@ export class Table<Row, Index extends string = never> {
     return this.#rows.valuesOf(parts.length === 0 ? "" : `${parts.join("\0")}\0`);
   }
 
+  /** Like {@link rows}, but `prefix` may end within a part. */
+  withKeyPrefix(prefix: string): Row[] {
+    return this.#rows.valuesOf(prefix);
+  }
+
   /** The rows that `index` has under these parts, in key order. */
   by(index: Index, ...parts: readonly string[]): Row[] {
     return this.#index(index).valuesOf(`${parts.join("\0")}\0`);

@@ -61,7 +61,8 @@ const wireWriter: StructWriter<Encodable> = {
   time: encodeTime,
   duration: nanoseconds,
   json: jsonObjectToMsgpackMap,
-  variableField: "Name",
+  // The leader of a secondary datacenter of Consul 1.21 panics if they are left out.
+  variables: (Name) => ({ Name }),
   hash(base64) {
     const decoded = fromBase64(base64);
     return "bytes" in decoded ? decoded.bytes : null;

@@ -55,7 +55,7 @@ const jsonWriter: StructWriter<Json> = {
   time: timeJson,
   duration: formatDuration,
   hash: (base64) => base64,
-  variableField: "name",
+  variables: (name) => (name === "" ? {} : { name }),
   // Go sorts the keys of a map.
   json: (object) => JSON.parse(jsonWithSortedKeys(object)),
 };
