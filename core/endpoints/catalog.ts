@@ -3,10 +3,12 @@ import type { ClusterApi } from "../api/cluster.ts";
 import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
 import type { ResultItemOf, FilterAndSortOptions } from "../catalog/model/queries.ts";
-import type { CheckFields, LeaderTime, ServiceRecord } from "../catalog/model/records.ts";
+import type { CheckFields, LeaderTime, NodeRecord, ServiceRecord } from "../catalog/model/records.ts";
+import { idKey, idPrefixKey } from "../catalog/model/uuid.ts";
 import type { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
+import { foldCase } from "../types/names.ts";
 import {
   type Call,
   doneResult,
@@ -109,10 +111,10 @@ export const nodeServices: ReadMethod<"nodeServices"> = {
             Services: new Map(result.services.map((service) => [service.id, encodeService(service)])),
           },
   }),
-  decodeResult(fields) {
+  decodeResult(fields, query) {
     const found = fields.fields("NodeServices");
-    if (found.value("Node") === null) return undefined;
-    const node = decodeNode(found.fields("Node"));
+    const node = decodeRequestedNode(found, query.node);
+    if (node === undefined) return undefined;
     const byId = found.fields("Services");
     return { node, services: [...byId.names()].sort(compareAsUtf8).map((id) => decodeServiceRecord(byId.fields(id), node.node)) };
   },
@@ -135,10 +137,10 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
       Services: listOrNilUnlessFiltered((result?.services ?? []).map(encodeService), query),
     },
   }),
-  decodeResult(fields) {
+  decodeResult(fields, query) {
     const found = fields.fields("NodeServices");
-    if (found.value("Node") === null) return undefined;
-    const node = decodeNode(found.fields("Node"));
+    const node = decodeRequestedNode(found, query.node);
+    if (node === undefined) return undefined;
     return { node, services: structsField(found, "Services").map((service) => decodeServiceRecord(service, node.node)) };
   },
   *encodeLong({ node, services: onNode }) {
@@ -146,6 +148,15 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
     return { NodeServices: { Node: encodeNode(node), Services: list } };
   },
 };
+
+/** For a name such as "db2" that does not exist, Consul's servers return a node with the ID "db…". */
+function decodeRequestedNode(found: Fields, requested: string): NodeRecord | undefined {
+  if (found.value("Node") === null) return undefined;
+  const node = decodeNode(found.fields("Node"));
+  if (foldCase(node.node) === foldCase(requested)) return node;
+  const prefix = idPrefixKey(requested);
+  return prefix !== undefined && idKey(node.id).startsWith(prefix) ? node : undefined;
+}
 
 function requiredNode(fields: Fields): string {
   const node = fields.text("Node");

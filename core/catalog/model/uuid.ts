@@ -18,14 +18,16 @@ export function validateLookupId(id: string): string | undefined {
   return validateHex(id);
 }
 
+/** Fewer hex digits may be the name of a host, such as "db2" or the 12 digits of a container. */
+const idPrefixDigitsMin = 16;
+
 /**
  * Converts `prefix` for a search among keys of {@link idKey}, since Consul also finds nodes by the
- * beginning of their ID. Undefined when no ID can begin like that. An odd last digit is ignored.
+ * beginning of their ID. Undefined when it is too short, or no ID can begin like that.
  */
 export function idPrefixKey(prefix: string): string | undefined {
-  const even = prefix.length % 2 === 0 ? prefix : prefix.slice(0, -1);
-  if (even.length > 36 || validateHex(even) !== undefined) return undefined;
-  return idKey(even);
+  const key = /^[0-9a-f-]{0,36}$/i.test(prefix) ? idKey(prefix) : "";
+  return key.length >= idPrefixDigitsMin ? key : undefined;
 }
 
 /** Why `id` is not a well-formed UUID (go-uuid, ParseUUID); undefined when it is. */

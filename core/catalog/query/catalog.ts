@@ -35,9 +35,6 @@ const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesAndChecks: readonly Topic[] = [topics.nodes, topics.checks];
 const coordinatesToo: readonly Topic[] = [topics.coordinates];
 
-/** The shortest beginning of a node ID by which Consul finds nodes. */
-const idPrefixLengthMin = 2;
-
 export function nodes(
   tables: Tables,
   query: QueryOf<"nodes">,
@@ -142,8 +139,8 @@ function* summaries(instances: readonly ServiceRecord[]): Steps<readonly Service
 /** The node with this name or, if there is none, the only one whose ID begins like this. */
 export function findNode(tables: Tables, text: string): { readonly node: NodeRecord | undefined; readonly byId: boolean } {
   const named = tables.nodes.get(caseInsensitiveKey(text));
-  const byId = named === undefined && text.length >= idPrefixLengthMin;
-  return { node: byId ? nodeByIdPrefix(tables, text) : named, byId };
+  const prefix = named === undefined ? idPrefixKey(text) : undefined;
+  return { node: prefix === undefined ? named : nodeByIdPrefix(tables, prefix), byId: prefix !== undefined };
 }
 
 export function nodeServices(
@@ -187,10 +184,8 @@ function* servicesOn(
   return { node, services: matches === undefined ? services : yield* filterInSteps(services, matches) };
 }
 
-/** The one node whose ID starts with `text`; undefined when there is none or more than one. */
-function nodeByIdPrefix(tables: Tables, text: string): NodeRecord | undefined {
-  const prefix = idPrefixKey(text);
-  if (prefix === undefined) return undefined;
+/** The one node whose ID starts with `prefix`; undefined when there is none or more than one. */
+function nodeByIdPrefix(tables: Tables, prefix: string): NodeRecord | undefined {
   const found: NodeRecord[] = [];
   tables.nodes.scanBy("id", prefix, (node) => {
     found.push(node);

@@ -4,6 +4,7 @@
  */
 import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
 import type { CheckServiceNode, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { Consistency, CachedResult, SharedRead, StoreApi } from "../../../core/api/store.ts";
@@ -99,9 +100,10 @@ class FakeStore {
         return this.#instances(typedQuery) as unknown as QueryResults[Kind];
       case "nodeServices": {
         const name = typedQuery.node.toLowerCase();
+        const prefix = idPrefixKey(name);
         const node =
           this.nodes.find((one) => one.node.toLowerCase() === name) ??
-          (name.length >= 2 ? this.nodes.find((one) => one.id.startsWith(name)) : undefined);
+          this.nodes.find((one) => prefix !== undefined && idKey(one.id).startsWith(prefix));
         return (node === undefined ? undefined : { node, services: [] }) as QueryResults[Kind];
       }
       case "nodes":
