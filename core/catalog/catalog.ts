@@ -132,6 +132,11 @@ export class Catalog {
     return this.#tables.changes.leader === undefined && this.autopilot === undefined;
   }
 
+  /** The index of the last restore, or 0. */
+  get restoreIndex(): LogIndex {
+    return this.#tables.indexOf(topics.restore) ?? 0;
+  }
+
   /** ID of the restore that has begun and has not ended. */
   get restoringId(): string | undefined {
     return this.#restoring?.id;

@@ -21,6 +21,7 @@ export const aclReadMethods: { readonly [Kind in AclRecordQueryKind | AclListQue
   aclAuthMethod: recordMethod("aclAuthMethod", "authMethods"),
   aclBindingRule: recordMethod("aclBindingRule", "bindingRules"),
   aclTokens: listMethod("aclTokens", "tokens", {
+    isReplicated: true,
     encode: ({ policy = "", role = "", authMethod = "", service = "", isLocal }) => ({
       Policy: policy,
       Role: role,
@@ -40,10 +41,12 @@ export const aclReadMethods: { readonly [Kind in AclRecordQueryKind | AclListQue
       }),
   }),
   aclPolicies: listMethod("aclPolicies", "policies", {
+    isReplicated: true,
     encode: () => ({}),
     decode: () => ({ kind: "aclPolicies" }),
   }),
   aclRoles: listMethod("aclRoles", "roles", {
+    isReplicated: true,
     encode: ({ policy = "" }) => ({ Policy: policy }),
     decode: (fields) => ({ kind: "aclRoles", policy: fields.text("Policy") }),
   }),
@@ -102,7 +105,7 @@ function recordMethod<Kind extends AclRecordQueryKind>(kind: Kind, table: AclTab
 function listMethod<Kind extends AclListQueryKind>(
   kind: Kind,
   table: AclTable,
-  request: Pick<ReadMethod<Kind>, "encode" | "decode">,
+  request: Pick<ReadMethod<Kind>, "encode" | "decode" | "isReplicated">,
 ): ReadMethod<Kind> {
   const { one, many } = rpcNamesByAclTable[table];
   const codec = listResultCodec<AclRecordByTable[AclTable]>(

@@ -147,6 +147,7 @@ export const configEntry: ReadMethod<"configEntry"> = {
 export const configEntries: ReadMethod<"configEntries"> = {
   ...listing(withKind, (fields) => (fields.list("Kinds").length > 0 ? fields.texts("Kinds") : legacyKinds)),
   method: "ConfigEntry.ListAll",
+  isReplicated: true,
   pack({ Entries }, meta) {
     const { length, items } = stripListHeader(Entries as Encoded);
     return packValues(length, items, meta);

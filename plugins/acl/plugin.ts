@@ -41,7 +41,8 @@ function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: PluginConte
   const admin = new AclAdmin({ ...options, replication, routine });
   const issuer = new ServerTokenIssuer(options);
   extend(leaderRoutines, routine);
-  for (const method of aclMethods({ acl, store, clock, config: () => agent.config }, admin)) extend(rpcMethods, method);
+  const served = { acl, store, clock, config: () => agent.config, restoreIndex: () => server.catalog.restoreIndex };
+  for (const method of aclMethods(served, admin)) extend(rpcMethods, method);
   // Plugins stop after the store, whose rejections the issuer would log as failures.
   hooks.onNotify("agentStopping", () => issuer.stop());
   const lifecycle: Lifecycle = { start: async () => issuer.start() };

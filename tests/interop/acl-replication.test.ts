@@ -1,8 +1,10 @@
 /** A secondary datacenter of one make copies the ACLs of a primary one of the other. */
+import { join } from "node:path";
+import { managementSecret } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
-import { consulPath } from "../support/program.ts";
+import { consulPath, temporaryFolder } from "../support/program.ts";
 import { waitForStatus, startFederated } from "./federated.ts";
 
 const peer = findPeer("consul");
@@ -11,6 +13,8 @@ const real = "path" in peer ? peer.path : "";
 async function replicates(makes: { readonly primary: string; readonly secondary: string }): Promise<void> {
   const primary = await startFederated(makes.primary);
   const put = async (path: string, body: object) => JSON.parse(await waitForStatus(200, primary, `PUT acl/${path}`, body));
+  const file = join(temporaryFolder(), "backup.snap");
+  const snapshot = (verb: string) => primary.retryConsul(["snapshot", verb, `-token=${managementSecret}`, file]);
   const policy = await put("policy", { Name: "p", Rules: 'key "a" { policy = "write" }' });
   await put("role", { Name: "r", Policies: [{ Name: "p" }] });
   const { AccessorID, SecretID } = await put("token", { Roles: [{ Name: "r" }], ExpirationTTL: "1h" });
@@ -26,8 +30,11 @@ async function replicates(makes: { readonly primary: string; readonly secondary:
     );
     assert.deepEqual([status.Running, status.SourceDatacenter, status.ReplicationType], [true, "dc1", "tokens"]);
     await waitForStatus(200, secondary, "PUT kv/a", {}, SecretID);
+    await snapshot("save");
     await put(`policy/${policy.ID}`, { Name: "p", Rules: 'key "a" { policy = "read" }' });
     await waitForStatus(403, secondary, "PUT kv/a", {}, SecretID);
+    await snapshot("restore");
+    await waitForStatus(200, secondary, "PUT kv/a", {}, SecretID);
     await waitForStatus(200, secondary, `DELETE acl/token/${AccessorID}`);
     assert.match(await waitForStatus(403, secondary, "GET kv/a", undefined, SecretID), /ACL not found/);
   } finally {
@@ -36,8 +43,8 @@ async function replicates(makes: { readonly primary: string; readonly secondary:
 }
 
 describe("ACL replication with the real Consul", { skip: "missing" in peer && peer.missing }, () => {
-  it("a Proconsul secondary datacenter replicates ACL policies, roles and tokens from a Consul primary", () =>
+  it("a Proconsul secondary datacenter replicates ACL policies, roles, tokens and a restore from a Consul primary", () =>
     replicates({ primary: real, secondary: consulPath }));
-  it("a Consul secondary datacenter replicates ACL policies, roles and tokens from a Proconsul primary", () =>
+  it("a Consul secondary datacenter replicates ACL policies, roles, tokens and a restore from a Proconsul primary", () =>
     replicates({ primary: consulPath, secondary: real }));
 });

@@ -7,6 +7,7 @@ import type { Value } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
 import { rejected } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import { encodeQueryOptions, requestDatacenter } from "../wire/query-options.ts";
 import type { Struct } from "../wire/values.ts";
 
@@ -19,6 +20,8 @@ export interface HandlerContext {
   readonly acl: AclApi;
   readonly store: StoreApi;
   readonly config: () => AgentConfig;
+  /** The index of the last restore, or 0. Only methods with `isReplicated` need it. */
+  readonly restoreIndex?: () => LogIndex;
 }
 
 /** A request, and how to read its reply. */

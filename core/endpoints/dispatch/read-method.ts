@@ -21,14 +21,16 @@ import {
   type ListEncodingOptions,
   type Value,
 } from "../../codec/msgpack.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Unpacker } from "../../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
 import { StreamedBody } from "../../rpc/streamed-body.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { assert } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import type { NamedHandler, HandlerContext } from "./method.ts";
-import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../wire/query-options.ts";
+import { decodeQueryOptions, encodeQueryMeta, type QueryOptions, requestDatacenter } from "../wire/query-options.ts";
 import { requireNoPeer } from "../wire/records.ts";
 import { listOrNil, type Struct, structsField } from "../wire/values.ts";
 
@@ -58,6 +60,8 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
   unpack?(values: Unpacker, query: QueryOf<Kind>): Steps<Encodable>;
   /** Whether the reply says that its index is 0. */
   readonly withoutIndex?: true;
+  /** Whether secondary datacenters of Consul copy this list. See {@link replyIndex}. */
+  readonly isReplicated?: true;
 }
 
 /** The list that one field of a reply holds. */
@@ -120,13 +124,10 @@ interface EncodedReply extends HeldResult {
  * Answers a read. The store shares the encoded reply: it is made once per change, however many
  * agents ask for it or wait for it.
  */
-async function handleRead(
-  { store, config }: HandlerContext,
-  method: ReadMethod,
-  args: Fields,
-  call: RpcCall,
-): ReturnType<RpcHandler> {
-  const { consistency, token, minIndex, wait } = decodeQueryOptions(args);
+async function handleRead(served: HandlerContext, method: ReadMethod, args: Fields, call: RpcCall): ReturnType<RpcHandler> {
+  const { store, config } = served;
+  const requested = decodeQueryOptions(args);
+  const { consistency, token, minIndex, wait } = requested;
   const options: ReadOptions = { consistency, datacenter: requestDatacenter(args), token };
   const query = method.decode(requireNoPeer(args), config().datacenter);
   const { list, encodeLong } = method;
@@ -138,7 +139,7 @@ async function handleRead(
     ...(encodeLong && { renderLong: (items) => encodedWhole(encodeLong, items) }),
     ...(list && { renderLong: (items) => encodedList(method, list, query, items) }),
   };
-  const said = (meta: ReadMeta): Struct => encodeQueryMeta(method.withoutIndex === true ? { ...meta, index: 0 } : meta);
+  const said = (meta: ReadMeta): Struct => encodeQueryMeta({ ...meta, index: replyIndex(served, method, requested, meta.index) });
   const held = await store.readShared(request, { minIndex, wait, cancel: call.cancel });
   let found: CachedResult<EncodedReply | StreamedResult> = held;
   if (held.rendered.isTooLarge && list !== undefined)
@@ -155,6 +156,23 @@ async function handleRead(
   const { meta, rendered } = found;
   if ("streamed" in rendered) return new StreamedBody(rendered.streamed);
   return method.pack?.(rendered.fields, said(meta), query) ?? { ...said(meta), ...rendered.fields };
+}
+
+/**
+ * A secondary datacenter of Consul compares only the rows that are newer than the last index that
+ * it has seen, unless the index goes back. Restored rows are older, and our indexes do not go back.
+ * So its first query after a restore gets the index 1, and its next one the true index. Its queries
+ * are stale ones, unlike those of our own secondaries.
+ */
+function replyIndex(
+  served: HandlerContext,
+  method: ReadMethod,
+  { consistency, minIndex }: QueryOptions,
+  index: LogIndex,
+): LogIndex {
+  if (method.withoutIndex) return 0;
+  const hasMissedRestore = method.isReplicated && minIndex > 1 && minIndex < (served.restoreIndex?.() ?? 0);
+  return hasMissedRestore && consistency === "stale" && isPrimaryDatacenter(served.config()) ? 1 : index;
 }
 
 function encodedReply(fields: Struct): EncodedReply {
