@@ -188,17 +188,14 @@ export class Lookup {
     );
   }
 
-  /** "2.web" is a parent of "v1.2.web", "port.web" of "http.port.web", and "_v1" of "_web._v1". */
+  /** "2.web" is a parent of "v1.2.web", and "_v1" of "_web._v1". */
   #hasServicesBelow(target: ServiceTarget, { labels, freshness }: Question, settings: Settings): MaybePromise<boolean> {
     const { service, tag, through } = target;
     if (tag === "") return through === undefined && service.startsWith("_") && labels[0] === service;
     if (labels[0] === `_${service}`) return false;
     const end = `.${tag}`;
     return then(this.#catalog.serviceRecords({ ...target, tag: "" }, settings, freshness), ({ instances }) =>
-      instances.some(
-        ({ service: { tags, ports = [] } }) =>
-          (tag === "port" && ports.length > 0) || tags.some((own) => own.length > tag.length && own.toLowerCase().endsWith(end)),
-      ),
+      instances.some(({ service: { tags } }) => tags.some((own) => own.length > tag.length && own.toLowerCase().endsWith(end))),
     );
   }
 

@@ -6,7 +6,7 @@
  *   └─ tag ─┘ └┬┘  keyword   └┬┘   └ zone
  *           service       datacenter
  *
- * Later versions of Consul also have names such as http.port.db.service.dc1.dc.consul, with the
+ * Later versions of Consul also have names such as db.service.http.port.dc1.dc.consul, with the
  * name of a port, and with a keyword after the datacenter.
  *
  * A name with names below it exists, even without records (RFC 8020). Resolvers that minimise query
@@ -59,7 +59,8 @@ export interface Zones {
 }
 
 const missing: LookupTarget = { kind: "missing" };
-const qualifiers: ReadonlySet<string> = new Set(["dc", "ns", "ap"]);
+const qualifiers: ReadonlySet<string> = new Set(["dc", "ns", "ap", "port"]);
+const unqualified: Pick<ServiceTarget, "datacenter" | "port"> = { datacenter: "", port: "" };
 const keywords: ReadonlySet<string> = new Set(["service", "connect", "ingress", "node", "query", "addr"]);
 
 /** Splits a name into labels in lower case: "Consul." becomes ["consul"]. */
@@ -77,6 +78,8 @@ export function parseLookupTarget(labels: readonly string[], type: number, zones
   }
   for (let at = above - 1; at >= 0; at--) {
     const label = labels[at] as string;
+    // A port may be called like a keyword: "db.service.query.port.consul".
+    if (labels[at + 1] === "port" && at + 1 < above && (at === 0 || labels[at - 1] === "service")) continue;
     if (keywords.has(label)) {
       return label === "addr" ? addressTarget(labels, at, above, zones) : keywordTarget(labels, at, at + 1, above, label);
     }
@@ -91,8 +94,8 @@ export function parseLookupTarget(labels: readonly string[], type: number, zones
 /** `labels` may be the end of those between a keyword and the zone, such as "ap" and "dc1.dc". */
 function parentOf(labels: readonly string[]): LookupTarget {
   const isHalf = labels.length % 2 === 1 && qualifiers.has(labels[0] as string);
-  const datacenter = datacenterOf(isHalf ? labels.slice(1) : labels);
-  return datacenter === undefined ? missing : { kind: "parent", datacenter };
+  const qualified = parseQualifiers(isHalf ? labels.slice(1) : labels);
+  return qualified === undefined ? missing : { kind: "parent", datacenter: qualified.datacenter };
 }
 
 /** Whether `labels` belong to the primary or the alternative domain. */
@@ -116,11 +119,12 @@ function endsWith(labels: readonly string[], suffix: readonly string[]): boolean
 
 /**
  * `labels[0, end)` come before the keyword, `labels[after, above)` between the keyword and the
- * zone. The latter name the datacenter.
+ * zone. The latter name the datacenter and the port.
  */
 function keywordTarget(labels: readonly string[], end: number, after: number, above: number, keyword: string): LookupTarget {
-  const datacenter = after === above ? "" : datacenterOf(labels.slice(after, above));
-  if (datacenter === undefined) return missing;
+  const qualified = after === above ? unqualified : parseQualifiers(labels.slice(after, above));
+  if (qualified === undefined || (qualified.port !== "" && keyword !== "service")) return missing;
+  const { datacenter, port } = qualified;
   const last = labels[end - 1] as string;
   if (end === 0 || (end === 1 && keyword === "service" && last === "_tcp")) return { kind: "parent", datacenter };
   switch (keyword) {
@@ -137,15 +141,12 @@ function keywordTarget(labels: readonly string[], end: number, after: number, ab
           kind: "service",
           service: first.slice(1),
           tag: tag === "tcp" ? "" : tag,
-          port: "",
+          port,
           through: undefined,
           datacenter,
         };
       }
-      const named = end > 2 && labels[end - 2] === "port";
-      const tag = joined(labels, named ? end - 3 : end - 1);
-      const port = named ? (labels[end - 3] as string) : "";
-      return { kind: "service", service: last, tag, port, through: undefined, datacenter };
+      return { kind: "service", service: last, tag: joined(labels, end - 1), port, through: undefined, datacenter };
     }
     default: {
       // As in later versions of Consul, the protocol in "_name._tcp.query" is ignored.
@@ -164,19 +165,20 @@ function joined(labels: readonly string[], count: number): string {
 }
 
 /**
- * Reads the labels between the keyword and the zone: "dc1", or pairs such as "dc1.dc". There is
- * only one namespace and one partition, "default.ns" and "default.ap". Returns undefined for
- * anything else.
+ * Reads the labels between the keyword and the zone: "dc1", or pairs such as "http.port.dc1.dc".
+ * There is only one namespace and one partition, "default.ns" and "default.ap". Returns undefined
+ * for anything else.
  */
-function datacenterOf(labels: readonly string[]): string | undefined {
-  if (labels.length === 1) return labels[0];
-  let datacenter = "";
+function parseQualifiers(labels: readonly string[]): typeof unqualified | undefined {
+  if (labels.length === 1) return { datacenter: labels[0] as string, port: "" };
+  let { datacenter, port } = unqualified;
   for (let at = 0; at < labels.length; at += 2) {
     const [name, kind] = [labels[at] as string, labels[at + 1]];
     if (kind === "dc" && datacenter === "") datacenter = name;
+    else if (kind === "port" && port === "") port = name;
     else if ((kind !== "ns" && kind !== "ap") || name !== "default") return undefined;
   }
-  return datacenter;
+  return { datacenter, port };
 }
 
 /**

@@ -6,7 +6,7 @@ Service definitions:
   service.address: The IP address or host name of the instance. Without one, clients use the node's.
   service.port: The port of the instance.
   service.ports[].name: The name of one of several ports, which a service has instead of `service.port`.
-    DNS answers for `NAME.port.SERVICE.service.consul`.
+    DNS answers for `SERVICE.service.NAME.port.consul`.
   service.ports[].port: The number of that port.
   service.ports[].default: Marks the port that is shown to clients that know only one.
   service.socket_path: The Unix socket of the instance, instead of an address and a port.
