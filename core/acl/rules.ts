@@ -7,7 +7,7 @@
  *
  * As in Consul, the case of words does not matter, and unknown words are ignored. So a policy that
  * was written for a later version, with `identity`, is still accepted. But a new policy is refused
- * if it has a `deny` that would be ignored or overridden.
+ * if it sets a field twice, or has a `deny` that would be ignored.
  */
 import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
@@ -60,10 +60,8 @@ export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<
   const decoded = yield* decodeRules(text, syntax);
   yield* rulesOf(decoded);
   yield* visitAll(decoded.bodies, (body) => {
-    if (body.overriddenDenial !== undefined)
-      refuse(
-        `Invalid Policy: ${body.overriddenDenial} is set again after "deny", which would have no effect. Remove one of them`,
-      );
+    if (body.repeatedField !== undefined)
+      refuse(`Failed to parse ACL rules: ${body.repeatedField} was already set. Each argument can only be defined once`);
     const word = body.unreadDenial();
     if (word !== undefined)
       refuse(
@@ -150,8 +148,8 @@ class Body {
   readonly #items = new Map<string, HclItem[]>();
   readonly #path: string;
   readonly #unquote: Unquote;
-  /** The path of a field that was read, and in which a later value has replaced "deny". */
-  overriddenDenial: string | undefined;
+  /** The path of a field that was read, and that has several values. */
+  repeatedField: string | undefined;
 
   private constructor(path: string, unquote: Unquote) {
     this.#path = path;
@@ -172,7 +170,9 @@ class Body {
   /** The last value of the field; "" if it has none. */
   *text(field: string): Steps<string> {
     let text = "";
-    for (const { keys, value } of this.#take(field.toLowerCase())) {
+    const items = this.#take(field.toLowerCase());
+    if (items.length > 1) this.repeatedField = `${this.#path}.${field}`;
+    for (const { keys, value } of items) {
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
         refuse(
           formatParseError(
@@ -181,9 +181,7 @@ class Body {
           ),
         );
       }
-      const next = this.#textOf(value.token);
-      if (isDeny(text) && !isDeny(next)) this.overriddenDenial = `${this.#path}.${field}`;
-      text = next;
+      text = this.#textOf(value.token);
       yield;
     }
     return text;

@@ -70,7 +70,7 @@ export type SourceIntention = RemoteSourceFields &
 /** The fields that code reads. Entries also hold the others of their shape, which are for Envoy. */
 type Bodies = {
   mesh: { AllowEnablingPermissiveMutualTLS: boolean; TLS: Optional<Record<"Incoming" | "Outgoing", ProxyTlsConfig>> };
-  "proxy-defaults": Defaults & { Config: JsonObject; AccessLogs: JsonObject };
+  "proxy-defaults": Defaults & { Config: JsonObject; AccessLogs: JsonObject; FailoverPolicy: JsonObject };
   "service-defaults": Defaults &
     Texts<"Protocol" | "ExternalSNI" | "BalanceInboundConnections"> &
     Record<"MaxInboundConnections" | "LocalConnectTimeoutMs" | "LocalRequestTimeoutMs", number> & {

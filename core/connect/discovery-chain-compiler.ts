@@ -146,6 +146,7 @@ class Compiler {
     const { ref, resolver, Target, ConnectTimeout } = this.#target(requested);
     if (this.#nodes.has(`resolver:${Target}`)) return `resolver:${Target}`;
     const failover = member(resolver.Failover, ref.ServiceSubset) ?? member(resolver.Failover, "*");
+    const Policy = this.#find("proxy-defaults", "global")?.FailoverPolicy;
     const wanted = failover?.Targets ?? failover?.Datacenters?.map((Datacenter) => ({ ...failover, Datacenter })) ?? [failover];
     const Targets = wanted.flatMap((target) => {
       const next = moved(ref, target);
@@ -165,7 +166,7 @@ class Compiler {
         ...(RequestTimeout && { RequestTimeout }),
         ...(isDefault && { Default: true }),
         Target,
-        ...(Targets.length > 0 && { Failover: { Targets } }),
+        ...(Targets.length > 0 && { Failover: { Targets, ...(Policy && { Policy }) } }),
       },
     });
   }

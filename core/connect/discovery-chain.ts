@@ -10,6 +10,7 @@ import type { JsonObject, StringMap } from "../types/json.ts";
 import type { ConfigEntry, EntryKind, LoadBalancer, Route, Split } from "./config-entries.ts";
 import {
   envoyExtensionsShape,
+  failoverPolicyShape,
   loadBalancerShape,
   meshGatewayShape,
   routeShape,
@@ -64,7 +65,7 @@ type ChainResolver = {
   /** No entry says anything about resolving the service. */
   readonly Default?: true;
   readonly Target: string;
-  readonly Failover?: { readonly Targets: readonly string[] };
+  readonly Failover?: { readonly Targets: readonly string[]; readonly Policy?: JsonObject };
 };
 
 /** A set of instances. */
@@ -128,7 +129,7 @@ const nodeShape = struct({
     Default: flag,
     RequestTimeout: nanoseconds,
     Target: text,
-    Failover: optional({ Targets: list(text) }),
+    Failover: optional({ Targets: list(text), Policy: failoverPolicyShape }),
   }),
   LoadBalancer: loadBalancerShape,
 });

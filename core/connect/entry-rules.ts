@@ -220,10 +220,16 @@ function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intent
     if (Action && Permissions) yield `${where}.Action must be omitted if Permissions are specified`;
     if (Name === "*" && Permissions) yield `${where}.Permissions cannot be specified on intentions with wildcarded destinations`;
     for (const [index, { HTTP = {} }] of (Permissions ?? []).entries())
-      for (const error of isZeroValue(HTTP) ? ["should not be empty"] : validateHttpMatch(HTTP))
-        yield `${where}.Permissions[${index}].HTTP ${error}`;
+      for (const error of validatePermissionMatch(HTTP)) yield `${where}.Permissions[${index}].HTTP ${error}`;
     if (isRepeated(JSON.stringify([source, Peer]))) yield `${where} defines ${goQuote(source)} more than once`;
   }
+}
+
+function* validatePermissionMatch(match: HttpMatch): ValidationErrors {
+  if (isZeroValue(match)) yield "should not be empty";
+  yield* validateHttpMatch(match);
+  for (const [at, { IgnoreCase, Present, Regex }] of (match.Header ?? []).entries())
+    if (IgnoreCase && (Present || Regex)) yield `Header[${at}] can use IgnoreCase only with Exact, Prefix, Suffix or Contains`;
 }
 
 function statedProtocol(entry: ConfigEntry): Json | undefined {

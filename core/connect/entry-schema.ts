@@ -66,7 +66,7 @@ export const envoyExtensionsShape: Shape = list(
     EnvoyVersion: emitEmpty(text),
   }),
 );
-const failoverPolicy = enterprise(optional({ Mode: text, Regions: texts }));
+export const failoverPolicyShape: Shape = optional({ Mode: choice("sequential order-by-locality"), Regions: texts });
 const locality = { PrioritizeByLocality: enterprise(optional({ Mode: text })) };
 const balance = choice("exact_balance");
 const limits = (limit: Shape) => ({ MaxConnections: limit, MaxPendingRequests: limit, MaxConcurrentRequests: limit });
@@ -130,7 +130,7 @@ const failover = struct({
   Namespace: text,
   Datacenters: texts,
   Targets: list(struct(target)),
-  Policy: failoverPolicy,
+  Policy: enterprise(failoverPolicyShape),
   ...samenessGroup,
 });
 const hashPolicy = struct({
@@ -270,13 +270,13 @@ export const entryShapes: Readonly<Record<EntryKind, StructShape>> = {
     ...defaults,
     AccessLogs: accessLogs,
     EnvoyExtensions: envoyExtensionsShape,
-    FailoverPolicy: failoverPolicy,
+    FailoverPolicy: failoverPolicyShape,
     ...locality,
     ...meta,
   }),
   "service-defaults": struct({
     ...head,
-    Protocol: emitEmpty(text),
+    Protocol: emitEmpty(choice("tcp http http2 grpc")),
     ...defaults,
     ExternalSNI: text,
     UpstreamConfig: optional({ Overrides: list(upstreamShape), Defaults: pointer(upstreamShape) }),

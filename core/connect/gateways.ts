@@ -16,6 +16,7 @@ export type GatewayServiceLink = {
   readonly Port?: number;
   readonly Hosts?: readonly string[];
   readonly FromWildcard?: true;
+  readonly ServiceKind?: "service" | "destination";
   readonly AutoHostRewrite?: true;
 } & Readonly<Partial<Record<"Protocol" | "CAFile" | "CertFile" | "KeyFile" | "SNI", string>>>;
 
@@ -54,5 +55,6 @@ export const gatewayServiceShape = struct({
   KeyFile: text,
   SNI: text,
   FromWildcard: flag,
+  ServiceKind: text,
   AutoHostRewrite: flag,
 });

@@ -22,7 +22,6 @@ const patchedBuild = {
 };
 const noTransparentProxies = {
   "GET /v1/discovery-chain/shop: body.Chain.*VirtualIPs": "virtual IPs are left out",
-  "GET /v1/catalog/gateway-services/out: body.1.ServiceKind": "only transparent proxies reach a destination",
 };
 const leftOutKinds = (...kinds: string[]) =>
   Object.fromEntries(kinds.map((kind) => [`GET /v1/config/${kind}`, "it is left out"]));

@@ -34,12 +34,18 @@ export function gatewayServices(
   const row = gatewayEntry(tables, gateway);
   const stated = row === undefined || resultFilter?.configEntry(row) === false ? [] : gatewayServicesOfEntry(row.entry);
   const wider = stated.some(isWildcard) ? [topics.services, topics.configEntries] : [];
+  const named = stated.filter(hasServiceKind).map(({ Service }) => Service.Name);
+  const ofKinds = named.length > 0 ? [topics.extinctions, topics.configEntries] : [];
   const index = row?.modifyIndex ?? 0;
   return {
-    index: nonZeroIndex(Math.max(index, tables.maxIndex(topics.gateways, ...wider))),
+    index: nonZeroIndex(Math.max(index, tables.maxIndex(topics.gateways, ...wider, ...ofKinds, ...named.map(topics.service)))),
     result: linkRecords(tables, stated, index, resultFilter),
-    watchTopics: [topics.entriesOf(gateway), ...wider],
-    invalidationTopics: [topics.gateways],
+    watchTopics: [
+      topics.entriesOf(gateway),
+      ...wider,
+      ...named.flatMap((name) => [topics.service(name), topics.entriesOf(name)]),
+    ],
+    invalidationTopics: [topics.gateways, ...ofKinds],
   };
 }
 
@@ -94,7 +100,7 @@ function* linkRecords(
   const links = new Map<string, GatewayLinkRecord>();
   // A link that names its service comes last, and so replaces that of a wildcard.
   for (const link of [...(yield* expanded(tables, stated.filter(isWildcard))), ...stated.filter((link) => !isWildcard(link))]) {
-    links.set(keyOf(link), { link, createIndex: index, modifyIndex: index });
+    links.set(keyOf(link), { link: withServiceKind(tables, link), createIndex: index, modifyIndex: index });
     yield;
   }
   const ordered = yield* sortInSteps([...links], ([left], [right]) => compareAsUtf8(left, right));
@@ -102,6 +108,17 @@ function* linkRecords(
     ordered.map(([, record]) => record),
     (record) => resultFilter?.gatewayLink(record) !== false,
   );
+}
+
+/** For other links, Consul's `ServiceKind` depends on whether the entry or the service came first. */
+function hasServiceKind(link: GatewayServiceLink): boolean {
+  return link.GatewayKind === "terminating-gateway" && !link.FromWildcard && !isWildcard(link);
+}
+
+function withServiceKind(tables: Tables, link: GatewayServiceLink): GatewayServiceLink {
+  if (!hasServiceKind(link)) return link;
+  if (tables.services.hasBy("name", caseInsensitiveKey(link.Service.Name))) return { ...link, ServiceKind: "service" };
+  return entryFinder(tables)("service-defaults", link.Service.Name)?.Destination ? { ...link, ServiceKind: "destination" } : link;
 }
 
 /** The wildcard of a listener stands only for services with the listener's protocol. */

@@ -201,9 +201,9 @@ describe("checkNewRules", () => {
     });
   }
 
-  it("checkNewRules rejects a deny that a later value overrides, and a prefix rule in legacy syntax", () => {
-    assert.throws(() => finish(checkNewRules('operator = "deny" operator = "write"')), /root.operator is set again/);
-    assert.throws(() => finish(checkNewRules('key "a" { policy = "deny" policy = "read" }')), /key\[0\].Policy is set again/);
+  it("checkNewRules rejects a field that is set twice, and a prefix rule in legacy syntax", () => {
+    assert.throws(() => finish(checkNewRules('operator = "deny" operator = "write"')), /root.operator was already set/);
+    assert.throws(() => finish(checkNewRules('key "a" { policy = "read" policy = "deny" }')), /key\[0\].Policy was already set/);
     assert.throws(() => finish(checkNewRules('key_prefix "a" { policy = "deny" }', "legacy")), /"key_prefix" is unknown/);
   });
 

@@ -25,6 +25,31 @@ describe("a config entry", () => {
     }
   });
 
+  it("parseEntry rejects an unknown protocol in service-defaults, and ignores the case of a known one", () => {
+    assert.throws(() => parseEntry({ ...web, Protocol: "udp" }), /Protocol must be one of tcp, http, http2, grpc/);
+    assert.deepEqual(parseEntry({ ...web, Protocol: "gRPC" }), { ...web, Protocol: "grpc" });
+  });
+
+  it("parseEntry accepts IgnoreCase in an intention only for a header that is compared with text", () => {
+    const parse = (test: object) => {
+      const Permissions = [{ Action: "allow", HTTP: { Header: [{ Name: "x", IgnoreCase: true, ...test }] } }];
+      return parseEntry({ ...web, Kind: "service-intentions", Sources: [{ Name: "api", Permissions }] });
+    };
+    for (const test of [{ Present: true }, { Regex: "a" }]) assert.throws(() => parse(test), /IgnoreCase only with/);
+    parse({ Contains: "a" });
+  });
+
+  it("parseEntry accepts a FailoverPolicy with a known mode in proxy-defaults", () => {
+    const entry = { Kind: "proxy-defaults", Name: "global", FailoverPolicy: { Mode: "sequential" } };
+    assert.deepEqual(parseEntry(entry), entry);
+    assert.throws(() => parseEntry({ ...entry, FailoverPolicy: { Mode: "random" } }), /Mode must be one of/);
+  });
+
+  it("parseEntry names a field of passive health checks that came after Consul 1.21", () => {
+    const UpstreamConfig = { Defaults: { PassiveHealthCheck: { Consecutive5xx: 3 } } };
+    assert.throws(() => parseEntry({ ...web, UpstreamConfig }), /Consecutive5xx/);
+  });
+
   it("parseEntry rejects a config entry with an overlong name or protocol, or more than 64 listeners", () => {
     const long = "a".repeat(513);
     assert.throws(() => parseEntry({ Kind: "service-router", Name: long }), /Name may have at most 512/);

@@ -57,7 +57,8 @@ function drawn(chain: DiscoveryChain, key: string, label: string): readonly stri
   };
   if (node.Type === "resolver") {
     const { Target, Failover, ConnectTimeout } = node.Resolver;
-    return [`${label} → ${[Target, ...(Failover?.Targets ?? [])].map(target).join(", else ")} within ${ConnectTimeout}`];
+    const policy = Failover?.Policy ? ` by ${JSON.stringify(Failover.Policy)}` : "";
+    return [`${label} → ${[Target, ...(Failover?.Targets ?? [])].map(target).join(", else ")} within ${ConnectTimeout}${policy}`];
   }
   const below =
     node.Type === "router"
@@ -75,7 +76,7 @@ function printed({ catalog }: Fixture, query: Query): readonly string[] {
     query.kind === "gatewayServices"
       ? catalog
           .evaluate<"gatewayServices">(query)
-          .result.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}`)
+          .result.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}${link.ServiceKind ? `(${link.ServiceKind})` : ""}`)
       : catalog.evaluate<"checkedInstances">(query as never).result.map(({ service }) => service.id);
   return [names.join(" ") || "none"];
 }

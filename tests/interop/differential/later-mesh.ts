@@ -17,6 +17,7 @@ export function meshAsOf18(json: unknown): unknown {
   const isLater = ([key, value]: [string, unknown]): boolean =>
     added.test(key) ||
     (emptyIn18.test(key) && ['""', "0", "{}", "false"].includes(JSON.stringify(value))) ||
+    (key === "ServiceKind" && "GatewayKind" in json) ||
     (key === "Hash" && "Kind" in json) ||
     (key === "Default" && "StartNode" in json) ||
     (key === "Definition" && !("Match" in Object(value) || "Destination" in Object(value))) ||
