@@ -3,7 +3,6 @@
  * docs/guides/moving.md. All the while, an application at a real client agent counts under CAS,
  * tries to take a lock that is held, and resolves a service.
  */
-import { spawn } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { Resolver } from "node:dns/promises";
 import { readdirSync } from "node:fs";
@@ -13,6 +12,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
+import { stopAndSave, terminate } from "./moving.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -48,24 +48,6 @@ const migrate = (verb: string, name: string, file: string, ...flags: string[]) =
 async function migrateAll(verb: string, hosts: object, file: string): Promise<void> {
   for (const { code, stderr } of await Promise.all(Object.keys(hosts).map((name) => migrate(verb, name, file))))
     assert.equal(code, 0, stderr);
-}
-
-async function terminate(server: RunningAgent): Promise<void> {
-  server.signal("SIGTERM");
-  await server.ended();
-}
-
-/** Takes the quorum away while `consul migrate save` watches the leader, then stops that too. */
-async function stopAndSave(servers: readonly RunningAgent[], file: string): Promise<void> {
-  const address = (await servers[0]?.json("/v1/status/leader")) as string;
-  const leader = servers.find((server) => address.startsWith(`${server.address}:`)) as RunningAgent;
-  const others = servers.filter((server) => server !== leader);
-  const args = ["migrate", "save", `-http-addr=${leader.address}:8500`, join(folder, file)];
-  const saving = new RunningAgent(spawn(consulPath, args), leader.ports);
-  await Promise.race([saving.said(/Stop all other servers now/), saving.ended()]);
-  await Promise.all(others.map(terminate));
-  assert.equal((await saving.ended()).code, 0, saving.output);
-  await terminate(leader);
 }
 
 /** Errors are allowed. An answer that is wrong goes into `wrong`. */
@@ -219,7 +201,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   });
 
   it("`consul migrate in` moves loaded Consul servers to Proconsul without lost writes or wrong responses", async () => {
-    await stopAndSave(servers, "moving.snap");
+    await stopAndSave(servers, join(folder, "moving.snap"));
     const early = await Promise.all(names.map((name) => migrate("in", name, "early.snap", "-dry-run")));
     assert.ok(early.filter(({ stderr }) => /not the cluster's last state/.test(stderr)).length >= 2, "a majority refuses it");
     await migrateAll("in", firstHosts, "moving.snap");
@@ -267,7 +249,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     application = startApplication();
     await application.progresses();
 
-    await stopAndSave(servers, "back.snap");
+    await stopAndSave(servers, join(folder, "back.snap"));
     assert.match((await migrate("back", "s1", "backup.snap")).stderr, /not the cluster's last state/);
     await migrateAll("back", laterHosts, "back.snap");
     // A leader of Consul removes the nodes that it has not met yet, and ends their sessions.
@@ -289,7 +271,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   });
 
   it("a second `consul migrate in` succeeds, and keeps the earlier Raft directories", async () => {
-    await stopAndSave(servers, "again.snap");
+    await stopAndSave(servers, join(folder, "again.snap"));
     await migrateAll("in", laterHosts, "again.snap");
     const folders = readdirSync(join(folder, "s1")).filter((name) => name.startsWith("raft"));
     assert.deepEqual(folders.sort(), ["raft", "raft.consul", "raft.consul.2", "raft.proconsul"]);
