@@ -376,7 +376,7 @@ const translated = { ...legacy, acl: toRead, responses: { 200: textResponse("The
 
 export const legacyAclTopic: OperationGroup = {
   name: "Legacy access control",
-  description: "Clients from before Consul 1.4 use these routes.",
+  description: "Deprecated: a minor release may remove these routes. Clients from before Consul 1.4 use them.",
   names: { secret: "The secret of the token.", id: "The AccessorID of the token." },
   operations: {
     "PUT /v1/acl/create": { ...legacy, summary: "Create a legacy token", body: { ...legacyBody, isOptional: true } },
