@@ -369,8 +369,8 @@ describe("a single-server RaftDriver", () => {
 
 describe("a follower's RaftDriver", () => {
   it("RaftDriver notes an entry as committed once it is durable, if it was applied before that", async () => {
-    let noted = 0;
-    const store = Object.assign(new SlowStore(), { noteCommitted: (index: number) => void (noted = index) });
+    const noted: number[] = [];
+    const store = Object.assign(new SlowStore(), { noteCommitted: (index: number) => noted.push(index) });
     const bootstrap = { servers: ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true })) };
     const { driver } = await openSingle({ store, machine: { bootstrap } });
     await settle();
@@ -379,10 +379,10 @@ describe("a follower's RaftDriver", () => {
     const entries = [{ index: 2, term: 2, type: entryCommand, data: utf8("last") }];
     driver.receive({ kind: "append", from: "b", to: "a", term: 2, previousIndex: 1, previousTerm: 1, commit: 2, entries });
     await settle();
-    assert.deepEqual([driver.state().appliedIndex, noted], [2, 1]);
+    assert.deepEqual([driver.state().appliedIndex, noted.at(-1)], [2, 1]);
     store.pending.shift()?.finish();
     await settle();
-    assert.equal(noted, 2);
+    assert.equal(noted.at(-1), 2);
     await driver.stop();
   });
 });
