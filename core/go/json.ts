@@ -6,7 +6,7 @@
 import { type Bytes, text } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { ExactJson, Json } from "../types/json.ts";
-import { type JsonLimits, jsonBodyLimits } from "../types/work-limits.ts";
+import { type JsonLimits, jsonBodyLimits, smallObjectFieldsMax } from "../types/work-limits.ts";
 import { stringEnd } from "./json-write.ts";
 import { goQuote, setOwnProperty, toWellFormed } from "./text.ts";
 
@@ -139,8 +139,8 @@ class JsonReader {
     if (this.#text[this.#at] === "}") this.#countField();
     if (this.#take("}")) return object;
     if (this.#text[this.#at] !== '"') throw this.#unexpected("looking for beginning of object key string");
-    for (;;) {
-      this.#countField();
+    for (let count = 1; ; count++) {
+      this.#countField(count > 1 && count <= smallObjectFieldsMax ? 0.5 : 1);
       const key = this.#string();
       this.#space();
       if (!this.#take(":")) throw this.#unexpected("after object key");
@@ -153,8 +153,9 @@ class JsonReader {
     }
   }
 
-  #countField(): void {
-    if (++this.#fields > this.#limits.fields) throw new JsonError(`more than ${this.#limits.fields} fields`);
+  #countField(weight = 1): void {
+    this.#fields += weight;
+    if (this.#fields > this.#limits.fields) throw new JsonError(`more than ${this.#limits.fields} fields`);
   }
 
   #array(depth: number): AnyJson {

@@ -50,12 +50,15 @@ export interface JsonLimits {
   /** All values together, also those within others. */
   readonly values: number;
   /**
-   * The fields of all objects together. A transaction with 64 of the fullest services has 6,000.
-   * An empty object counts as one, and so does a null in a list, because each may become a record.
+   * The fields of all objects together. An empty object counts as one, and so does a null in a
+   * list, because each may become a record. The 2nd to 64th field of an object count half, so a
+   * transaction with 128 of the fullest services has about 7,000.
    */
   readonly fields: number;
 }
 export const jsonBodyLimits: JsonLimits = { values: 50_000, fields: 8000 };
+/** The fields of an object up to this size cost less. A service may have as much metadata. */
+export const smallObjectFieldsMax = 64;
 
 /**
  * The levels of free-form data, such as the `Config` of a proxy. With the answer around it, it must

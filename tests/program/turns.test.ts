@@ -131,6 +131,17 @@ const attempts: readonly Attempt[] = [
     },
   },
   {
+    name: "a transaction of 128 services with the most metadata",
+    act(agent) {
+      const Meta = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`k${at}`, crypto.randomUUID()]));
+      const set = (at: number) => ({ Service: { Verb: "set", Node: "large", Service: { ID: `m${at}`, Service: "m", Meta } } });
+      return transaction(
+        agent,
+        Array.from({ length: 128 }, (_, at) => set(at)),
+      );
+    },
+  },
+  {
     name: "destroying a session with many locks",
     async prepare(agent) {
       const { body } = await agent.request("PUT", "/v1/session/create", '{"Behavior":"delete","LockDelay":"1s"}');

@@ -171,7 +171,7 @@ describe("the JSON of a request", () => {
 
   it("readJson limits the values and fields of a request body, unlike parseJson", () => {
     const list = `[${"0,".repeat(jsonBodyLimits.values)}0]`;
-    const object = `[{${fields(jsonBodyLimits.fields)}},{"a":0}]`;
+    const object = `[{${fields(jsonBodyLimits.fields)}},{${fields(64)}}]`;
     assert.throws(() => parseLiteralJsonBody(utf8(list)), { message: `more than ${jsonBodyLimits.values} values` });
     assert.throws(() => parseLiteralJsonBody(utf8(object)), { message: `more than ${jsonBodyLimits.fields} fields` });
     for (const text of [list, object]) assert.ok(Array.isArray(parseJson(text)));

@@ -51,6 +51,27 @@ describe("request body limits", () => {
     assert.match(await large.text(), /#txn_max_req_len\.$/);
   });
 
+  it("PUT /v1/txn accepts 128 proxies with 64 pairs of metadata and ten upstreams each", async () => {
+    const agent = await createAgentUnderTest();
+    await send(agent, put("/v1/catalog/register", '{"Node":"a","Address":"10.0.0.1"}'));
+    const Meta = Object.fromEntries(Array.from({ length: 64 }, (_, at) => [`k${at}`, "v"]));
+    const Upstreams = Array.from({ length: 10 }, (_, at) => ({ DestinationName: `u${at}`, LocalBindPort: 9000 + at }));
+    const proxy = {
+      Kind: "connect-proxy",
+      Service: "proxy",
+      Port: 80,
+      Meta,
+      Proxy: { DestinationServiceName: "web", Upstreams },
+    };
+    const ops = Array.from({ length: 128 }, (_, at) => ({
+      Service: { Verb: "set", Node: "a", Service: { ...proxy, ID: `p${at}` } },
+    }));
+    const response = await send(agent, put("/v1/txn", JSON.stringify(ops)));
+    const body = await response.text();
+    assert.equal(response.status, 200, body);
+    assert.equal(JSON.parse(body).Results.length, 128);
+  });
+
   it("PUT /v1/catalog/register returns 400 for deeply nested JSON", async () => {
     const agent = await createAgentUnderTest();
     const deep = await send(agent, put("/v1/catalog/register", "[".repeat(200_000)));
