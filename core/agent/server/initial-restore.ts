@@ -10,16 +10,22 @@
  * A server with a file announces its digest in a tag. A leader without one hands over to such a
  * server. Tags do not survive a restart, but an unfinished restore in the log does, and has the
  * same effect.
+ *
+ * A prepared server does not bootstrap with others. It writes the servers of the snapshot as the
+ * first entry of its log, so any majority of them elects a leader. That leader restores only a file
+ * that a majority announces: a server that lagged behind may have accepted an outdated one.
  */
 import type { Archiver } from "../../archive/archive.ts";
 import { openArchive, dryRunRestore, requireRestorable, verifyArchive } from "../../archive/verify.ts";
-import { archiveBytesMax } from "../../archive/format.ts";
+import { archiveBytesMax, readArchive } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { migrationSnapshotPath } from "../../config/migration.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
+import type { RaftServer } from "../../raft/messages.ts";
+import { majority } from "../../raft/quorum.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -42,7 +48,7 @@ export interface InitialRestoreOptions {
   readonly logger: Logger;
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
-  readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership">;
+  readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership" | "servers">;
   readonly archives: Pick<Archiver, "restore">;
 }
 
@@ -51,6 +57,8 @@ export class InitialRestore {
   /** The snapshot file, or "" for none. */
   #file: string;
   #isPartial: boolean;
+  /** True if the file is that of `consul migrate in`. */
+  #isPrepared = false;
   #isRestoring = false;
   #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
 
@@ -76,7 +84,7 @@ export class InitialRestore {
     // That file was compared with Consul's log, so it takes precedence over the flag. The command
     // has also asked for -partial if that is needed.
     if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
-      [this.#file, this.#isPartial] = [prepared, true];
+      [this.#file, this.#isPartial, this.#isPrepared] = [prepared, true, true];
     const isFirst = await isFirstStart(files, this.#file !== "");
     if (this.#file === "") return {};
     if (!isFirst && config.restore !== "")
@@ -101,6 +109,16 @@ export class InitialRestore {
     }
   }
 
+  /** Reads the first Raft configuration. Undefined unless `consul migrate in` left a snapshot. */
+  get initialServers(): (() => Promise<readonly RaftServer[]>) | undefined {
+    if (!this.#isPrepared) return undefined;
+    return async () => {
+      const { content, compression } = await this.#read();
+      return (await readArchive(this.#options.runtime.crypto, openArchive(content, compression)(), { onState: () => {} }))
+        .servers;
+    };
+  }
+
   /**
    * The first step of a leader. Rejects if the cluster must have a snapshot, and still lacks it.
    */
@@ -115,8 +133,10 @@ export class InitialRestore {
       if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
     } else if (new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
       const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
-      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). Restart them with the same one`);
+      const remedy = this.#isPrepared ? 'Stop them, and run "consul migrate undo" and "consul migrate in"' : "Restart them";
+      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). ${remedy} with the same one`);
     } else if (this.#file !== "") {
+      if (this.#isPrepared) this.#requireMajority(holders.map(({ tags }) => tags["id"]));
       const { content, compression } = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
       await archives.restore(openArchive(content, compression), { partial: this.#isPartial, onlyIfNew: true });
@@ -127,6 +147,15 @@ export class InitialRestore {
         holders.map(({ name }) => name).join(", ") || "the server that began the restore is gone. Start a server with that flag";
       throw new Error(`waiting for a server with -restore to restore its snapshot: ${names}`);
     }
+  }
+
+  #requireMajority(holders: readonly (string | undefined)[]): void {
+    const voters = this.#options.raft.servers().filter(({ voter }) => voter);
+    const missing = voters.filter(({ id }) => !holders.includes(id)).map(({ address }) => address);
+    if (voters.length - missing.length < majority(voters.length))
+      throw new Error(
+        `waiting for a majority of the voters to have the snapshot. Prepare these with "consul migrate in", and let them join: ${missing.join(", ")}`,
+      );
   }
 
   /** Called at every server for each command that it has applied. */

@@ -130,13 +130,17 @@ export class Server implements Role {
       tags,
     );
     await this.#components.disk.start();
-    await raft.start(this.#report().address, {
-      onLeading: (leading) => this.#onLeading(leading),
-      onLeader: (leader) => this.#onLeader(leader),
-      onConfiguration: () => this.#connectServers(),
-      onWriteFailure: () => this.#components.store.onLeader(),
-      onFatal: (error) => this.#onFatal(error),
-    });
+    await raft.start(
+      this.#report().address,
+      {
+        onLeading: (leading) => this.#onLeading(leading),
+        onLeader: (leader) => this.#onLeader(leader),
+        onConfiguration: () => this.#connectServers(),
+        onWriteFailure: () => this.#components.store.onLeader(),
+        onFatal: (error) => this.#onFatal(error),
+      },
+      initialRestore.initialServers,
+    );
     this.#components.lag.onLeader();
     const configured = raft.servers().find(({ id }) => id === this.#options.nodeId)?.address;
     if (configured !== undefined && configured !== this.#report().address) this.#vacated = parseAddress(configured);

@@ -96,7 +96,6 @@ const rows = [
   ["acl.tokens.managed_service_provider[].secret_id", "string", "", "yes", "idle"],
   ["acl.disabled_ttl", "duration", "120s", "no", "fixed"],
   ["acl.enable_token_persistence", "bool", false, "no", "built"],
-  ["acl.issue_agent_tokens", "bool", false, "no", "built"], // Consul does not have it
   ["acl.msp_disable_bootstrap", "bool", false, "no", "enterprise"],
   ["addresses.dns", "string", "", "no", "built"],
   ["addresses.http", "string", "", "no", "built"],
@@ -108,10 +107,6 @@ const rows = [
   ["advertise_addr_wan", "string", "", "no", "built", "advertise-wan"],
   ["advertise_addr_wan_ipv4", "string", "", "no", "built"],
   ["advertise_addr_wan_ipv6", "string", "", "no", "built"],
-  ["atlas_endpoint", "string", "", "no", "built", "atlas-endpoint"],
-  ["atlas_infrastructure", "string", "", "no", "built", "atlas"],
-  ["atlas_join", "bool", false, "no", "built", "atlas-join"],
-  ["atlas_token", "string", "", "no", "built", "atlas-token"],
   ["auto_config.enabled", "bool", false, "no", "unsupported"],
   ["auto_config.intro_token", "string", "", "no", "idle"],
   ["auto_config.intro_token_file", "string", "", "no", "idle"],
@@ -182,7 +177,6 @@ const rows = [
   ["dns_config.soa.min_ttl", "uint", 0, "yes", "built"],
   ["dns_config.use_cache", "bool", false, "yes", "built"],
   ["dns_config.cache_max_age", "duration", "0s", "yes", "built"],
-  ["dns_config.serve_stale_max_age", "duration", "24h", "yes", "built"], // Consul does not have it
   ["dns_config.prefer_namespace", "bool", false, "yes", "enterprise"],
   ["domain", "string", "consul.", "no", "built", "domain"],
   ["alt_domain", "string", "", "no", "built", "alt-domain"],
@@ -196,7 +190,6 @@ const rows = [
   ["disable_http_unprintable_char_filter", "bool", false, "no", "built"],
   ["disable_keyring_file", "bool", false, "no", "built", "disable-keyring-file"],
   ["disable_remote_exec", "bool", true, "no", "built"],
-  ["disable_remote_repair", "bool", false, "yes", "built"], // Consul does not have it
   ["disable_update_check", "bool", false, "no", "idle"],
   ["discard_check_output", "bool", false, "yes", "built"],
   ["discovery_max_stale", "duration", "0s", "no", "built"],
@@ -224,11 +217,8 @@ const rows = [
   ["gossip_wan.retransmit_mult", "int", 4, "no", "built"],
   ["http_config.block_endpoints", "strings", [], "no", "built"],
   ["http_config.allow_write_http_from", "strings", [], "no", "built", "allow-write-http-from"],
-  ["http_config.allowed_hosts", "strings", [], "yes", "built"], // Consul does not have it
-  ["http_config.allowed_origins", "strings", [], "yes", "built"], // Consul does not have it
   ["http_config.response_headers", "map", {}, "no", "built"],
   ["http_config.use_cache", "bool", true, "no", "built"],
-  ["join_code", "string", "", "no", "built", "join-code"], // Consul does not have it
   ["key_file", "string", "", "yes", "built"],
   ["leave_on_terminate", "bool", none, "no", "built"],
   ["limits.http_max_conns_per_client", "int", 200, "yes", "built"],
@@ -476,6 +466,16 @@ function tlsRowsOf(section: string): Row[] {
 
 /** Keys that Consul does not have. */
 const ownRows = [
+  ["acl.issue_agent_tokens", "bool", false, "no", "built"],
+  ["atlas_endpoint", "string", "", "no", "built", "atlas-endpoint"],
+  ["atlas_infrastructure", "string", "", "no", "built", "atlas"],
+  ["atlas_join", "bool", false, "no", "built", "atlas-join"],
+  ["atlas_token", "string", "", "no", "built", "atlas-token"],
+  ["dns_config.serve_stale_max_age", "duration", "24h", "yes", "built"],
+  ["disable_remote_repair", "bool", false, "yes", "built"],
+  ["http_config.allowed_hosts", "strings", [], "yes", "built"],
+  ["http_config.allowed_origins", "strings", [], "yes", "built"],
+  ["join_code", "string", "", "no", "built", "join-code"],
   ["addresses.dns_tls", "string", "", "no", "built"],
   ["ports.dns_tls", "int", -1, "no", "built"],
   ["changes.max_bytes", "int", defaultRetention.changesBytesMax, "yes", "built"],
@@ -522,6 +522,19 @@ export const configKeys: readonly KeyRow[] = allRows.map(([key, type, fallback, 
   status,
   flag,
 }));
+
+/** The keys as `Settings` has them, where a list of objects is one value. */
+function settingNames(table: readonly Row[]): ReadonlySet<string> {
+  return new Set(table.map(([key]) => key.replace(/\[\].*/, "")));
+}
+
+/** Consul refuses to start with one of these. */
+export const keysUnknownToConsul = settingNames(ownRows);
+export const keysAfterConsul18 = settingNames([
+  ...newerVersionRows,
+  ...tlsSections.flatMap(tlsRowsOf),
+  ...renamed.map(renamedRow),
+]);
 
 /**
  * Keys that got another name after Consul 1.8: the later name, and the one under which the rest of

@@ -17,7 +17,8 @@ import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { switchFlag, textFlag } from "../flags.ts";
+import { switchFlag } from "../flags.ts";
+import { checkSettings, configurationFlags, loadServerSettings } from "../migrate/configuration.ts";
 import { Crc64 } from "../migrate/crc64.ts";
 import { type MigrationOptions, migrateDataDirectory, writeFileAtomically } from "../migrate/directory.ts";
 import { listDirectory } from "../migrate/logs.ts";
@@ -106,7 +107,7 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
 });
 
 const moveFlags = {
-  "data-dir": textFlag("The data directory of the stopped server.", "path"),
+  ...configurationFlags,
   "dry-run": switchFlag("Make all checks and list the steps, but change nothing."),
   force: switchFlag(
     "Go on although the snapshot is older than this server's log, does not name this server, or cannot be compared with the log. The cluster then begins without the later writes.",
@@ -193,12 +194,13 @@ async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> =
   return (await orFail("Error fetching a snapshot, which needs acl:write if ACLs are on", request)).body;
 }
 
-async function move(
-  { context, flags }: Call<typeof moveFlags>,
-  what: Pick<MigrationOptions, "to" | "snapshot" | "fill">,
-): Promise<number> {
-  const { "data-dir": dataDir, "dry-run": isDryRun, force: isForced } = flags;
-  if (!dataDir) throw new CommandError("Missing -data-dir, the data directory of the server");
+async function move(call: Call<typeof moveFlags>, what: Pick<MigrationOptions, "to" | "snapshot" | "fill">): Promise<number> {
+  const { context, flags } = call;
+  const { "dry-run": isDryRun, force: isForced } = flags;
+  const settings = await loadServerSettings(call);
+  const { dataDir } = settings;
+  const refusal = checkSettings(context, settings, what.to);
+  if (refusal !== undefined) throw new CommandError(refusal);
   const isNew = await migrateDataDirectory(context, { ...what, dataDir, isDryRun, isForced });
   const { id, index, servers } = what.snapshot.meta;
   const saved = new Date(Number(id.split("-")[2])).toUTCString();

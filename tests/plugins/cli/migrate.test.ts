@@ -242,7 +242,7 @@ for (const [verb, prepare, keptAs] of [
         isComplete = (await consul(["migrate", verb, `-data-dir=${dataDir}`, file], { changesMax })).code === 0;
         assert.match(
           (await migrate(verb, dataDir, file)).output,
-          isComplete ? /^Had already prepared/ : /^Checked .*\nPrepared/s,
+          isComplete ? /^Had already prepared/m : /^Checked .*\nPrepared/ms,
         );
         results.push(contentOf(dataDir));
       }

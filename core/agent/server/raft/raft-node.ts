@@ -111,10 +111,14 @@ export class RaftNode {
     this.#identities = identities;
   }
 
-  /** `address` is the advertised address. Rejects with `config-invalid` or `storage-failed`. */
-  async start(address: string, events: RaftNodeEvents): Promise<void> {
+  /**
+   * `address` is the advertised address. An empty log begins with `initialServers`, whatever the
+   * settings for bootstrap say. Rejects with `config-invalid` or `storage-failed`.
+   */
+  async start(address: string, events: RaftNodeEvents, initialServers?: () => Promise<readonly RaftServer[]>): Promise<void> {
     const { runtime, storage, nodeId, peers, state, smallDisk = () => undefined } = this.#options;
-    const { machine, writeFailure } = await this.#load(address);
+    const { machine, writeFailure } = await this.#load(address, initialServers === undefined);
+    const servers = machine.configuration.servers.length === 0 ? await initialServers?.() : undefined;
     this.#machine = machine;
     const log = new ElectionLog(this.#logger, { id: nodeId, address }, () => this.servers());
     this.#driver = new RaftDriver({
@@ -140,6 +144,7 @@ export class RaftNode {
     });
     log.onStart();
     this.#driver.start();
+    if (servers !== undefined) this.bootstrap(servers);
     events.onConfiguration();
   }
 
@@ -159,8 +164,8 @@ export class RaftNode {
   }
 
   /**
-   * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. Only
-   * one server of a cluster may do this.
+   * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. All
+   * servers of a cluster that do this must write the same one.
    */
   bootstrap(servers: readonly RaftServer[]): void {
     this.#driver?.feed({ kind: "bootstrap", configuration: { servers } });
@@ -454,9 +459,9 @@ export class RaftNode {
     return this.#driver;
   }
 
-  async #load(address: string): ReturnType<typeof loadRaft> {
+  async #load(address: string, mayBootstrap: boolean): ReturnType<typeof loadRaft> {
     const { runtime, storage, config, nodeId, sockets, logger, state } = this.#options;
-    const isAlone = config.bootstrap || config.devMode || !sockets;
+    const isAlone = (config.bootstrap && mayBootstrap) || config.devMode || !sockets;
     if (isAlone && config.readReplica)
       throw new AgentError("config-invalid", {
         message: "A read replica needs sockets to reach the voters. Remove read_replica",

@@ -1,0 +1,79 @@
+/** Reads a server's configuration as the agent does, and finds settings that stop a move. */
+import type { AgentConfig } from "../../../core/config/config.ts";
+import { sourcesFromFlags } from "../../../core/config/flags.ts";
+import { loadConfig } from "../../../core/config/load.ts";
+import type { Setting, Settings } from "../../../core/config/schema/decode.ts";
+import { keysAfterConsul18, keysUnknownToConsul } from "../../../core/config/schema/keys.ts";
+import { pluginConfigKeys } from "../../../core/plugin/host.ts";
+import { formatAddress } from "../../../core/ports/net.ts";
+import { type Call, CommandError, orFail, printError } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { listFlag, textFlag } from "../flags.ts";
+import type { ConsulOrProconsul } from "./logs.ts";
+
+export const configurationFlags = {
+  "config-dir": listFlag("A directory with the server's configuration. May be given several times.", "path"),
+  "config-file": listFlag("A file with the server's configuration. May be given several times.", "path"),
+  "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
+  hcl: listFlag("A piece of configuration, for a setting that the agent gets as a flag. May be given several times.", "text"),
+  "data-dir": textFlag("The data directory of the stopped server. Default: data_dir of the configuration.", "path"),
+};
+
+export interface ServerSettings {
+  readonly dataDir: string;
+  /** Undefined if the command was given only a data directory. */
+  readonly config?: AgentConfig;
+  /** The keys that the configuration sets. */
+  readonly keys: readonly string[];
+  /** The advertised address of the server port, if the configuration has an address. */
+  readonly address?: string;
+}
+
+export async function loadServerSettings(call: Call<typeof configurationFlags>): Promise<ServerSettings> {
+  const { context, flags, occurrences } = call;
+  const sources = sourcesFromFlags(occurrences.filter(({ name }) => name in configurationFlags));
+  if (sources.files.length + sources.fragments.length === 0) {
+    if (!flags["data-dir"]) throw new CommandError("Missing -config-dir, the configuration of the server, or -data-dir");
+    return { dataDir: flags["data-dir"], keys: [] };
+  }
+  let keys: readonly string[] = [];
+  const hasAddress = (): boolean => keys.some((key) => /^(bind_addr|advertise_addr(_ipv[46])?)$/.test(key));
+  // The agent often gets these two as flags, and the loader must not fail for lack of them.
+  const defaultsFor = async (given: Settings): Promise<Settings> => {
+    keys = [...given.keys()];
+    const defaults = new Map<string, Setting>([["server", true]]);
+    return hasAddress() ? defaults : defaults.set("bind_addr", "127.0.0.1");
+  };
+  const sections = pluginConfigKeys((await context.builtInPlugins?.()) ?? []);
+  const config = await orFail(
+    "Proconsul refuses this configuration. Correct it, or give only -data-dir",
+    loadConfig({ ...sources, sections, defaultsFor }, context.host),
+  );
+  if (!config.server) throw new CommandError("This is the configuration of a client agent, which needs no preparation");
+  if (config.dataDir === undefined) throw new CommandError("The configuration has no data_dir. Give it with -data-dir");
+  const address = formatAddress({ host: config.advertiseAddr, port: config.ports.server });
+  return { dataDir: config.dataDir, config, keys, ...(hasAddress() && { address }) };
+}
+
+/** Returns why `program` would not start with the configuration. Prints what else may matter. */
+export function checkSettings(
+  context: CliContext,
+  { config, keys }: ServerSettings,
+  program: ConsulOrProconsul,
+): string | undefined {
+  if (config === undefined) {
+    printError(context, `Not checked: whether ${program} accepts the server's settings. Give -config-dir for that`);
+    return undefined;
+  }
+  if (program === "Proconsul") {
+    // A moved server takes its voters from the snapshot, so the settings for bootstrap are idle.
+    for (const warning of config.warnings) if (!warning.startsWith("bootstrap")) printError(context, `Note: ${warning}`);
+    return undefined;
+  }
+  const newer = keys.filter((key) => keysAfterConsul18.has(key));
+  if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
+  const refused = keys.filter((key) => keysUnknownToConsul.has(key) || key in config.sections);
+  if (config.plugins.length > 0) refused.push("plugins");
+  if (refused.length === 0) return undefined;
+  return `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration`;
+}
