@@ -3,7 +3,7 @@
  * `consul tls init`. Each program is the primary in turn.
  */
 import { generateKeyPairSync, randomUUID, X509Certificate } from "node:crypto";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -64,7 +64,7 @@ class Datacenter {
     await this.#untilAllVote();
   }
 
-  /** Kills a follower, moves the two others, and lets the third join once these take writes. */
+  /** Kills a follower, moves the two others, and moves the third once these take writes. */
   async moveTo(program: string): Promise<void> {
     const leader: string = await waitFor(() => this.send("GET status/leader"), Boolean);
     const down = numbers.find((server) => !leader.startsWith(`${addressOf(this.name, server)}:`)) as number;
@@ -76,11 +76,12 @@ class Datacenter {
     await stopAndSave(this.servers, file, [`-token=${this.#token}`]);
     this.program = program;
     const verb = program === consulPath ? "in" : "back";
-    for (const server of moved) await succeed(this.#folder, "migrate", verb, `-config-dir=${this.#configure(server)}`, file);
+    const migrate = (server: number) => succeed(this.#folder, "migrate", verb, `-config-dir=${this.#configure(server)}`, file);
+    for (const server of moved) await migrate(server);
     this.servers = await Promise.all(moved.map((server) => this.#startServer(server)));
     await this.send("PUT kv/moved", {});
     await this.send(`GET ${key}`);
-    rmSync(join(this.#dataDirectory(down), "raft"), { recursive: true });
+    await migrate(down);
     this.servers.splice(down - 1, 0, await this.#startServer(down));
     await this.#untilAllVote();
   }
@@ -95,10 +96,6 @@ class Datacenter {
   #startServer(server: number): Promise<RunningAgent> {
     const args = [`-config-dir=${this.#configure(server)}`];
     return RunningAgent.start({ command: this.program, address: addressOf(this.name, server), args, ready: /agent running/ });
-  }
-
-  #dataDirectory(server: number): string {
-    return join(this.#folder, `${this.name}-s${server}-data`);
   }
 
   /** Copies the files of `consul tls init` for this datacenter and program. Returns their folder. */
@@ -122,7 +119,7 @@ class Datacenter {
     const settings = {
       datacenter: this.name,
       primary_datacenter: "dc1",
-      data_dir: this.#dataDirectory(server),
+      data_dir: `${folder}-data`,
       addresses: { http: addressOf(this.name, server) },
       retry_join_wan: numbers.map((each) => addressOf(isPrimary ? "dc2" : "dc1", each)),
       retry_interval: "1s",

@@ -76,7 +76,10 @@ function printed({ catalog }: Fixture, query: Query): readonly string[] {
     query.kind === "gatewayServices"
       ? catalog
           .evaluate<"gatewayServices">(query)
-          .result.map(({ link }) => `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}${link.ServiceKind ? `(${link.ServiceKind})` : ""}`)
+          .result.map(
+            ({ link }) =>
+              `${link.Service.Name}${link.Port ? `:${link.Port}` : ""}${link.FromWildcard ? "*" : ""}${link.ServiceKind ? `(${link.ServiceKind})` : ""}`,
+          )
       : catalog.evaluate<"checkedInstances">(query as never).result.map(({ service }) => service.id);
   return [names.join(" ") || "none"];
 }

@@ -28,7 +28,10 @@ describe("a secondary datacenter of Consul", () => {
     const { store, apply } = catalogStore(clock);
     const config = await testConfig();
     apply({ kind: "aclPut", table: "tokens", index: 0, record: token });
-    const handler = readHandler({ acl: disabledAclApi, store, config: () => config, restoreIndex: () => 7 }, aclReadMethods.aclTokens);
+    const handler = readHandler(
+      { acl: disabledAclApi, store, config: () => config, restoreIndex: () => 7 },
+      aclReadMethods.aclTokens,
+    );
     const call = { method: "ACL.TokenList", from: { host: "127.0.0.9", port: 1 }, cancel: new CancelSource() };
     const indexAfter = async (MinQueryIndex: number, AllowStale = true) =>
       received((await handler(received({ Datacenter: "dc1", MinQueryIndex, AllowStale }), call)) as Encodable).unsigned("Index");
