@@ -149,7 +149,7 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
   },
 };
 
-/** For a name such as "db2" that does not exist, Consul's servers return a node with the ID "db…". */
+/** For a missing name such as "db2", Consul's servers return a node with the ID "db…". */
 function decodeRequestedNode(found: Fields, requested: string): NodeRecord | undefined {
   if (found.value("Node") === null) return undefined;
   const node = decodeNode(found.fields("Node"));

@@ -66,7 +66,7 @@ class Datacenter {
 
   /** Kills a follower, moves the two others, and moves the third once these take writes. */
   async moveTo(program: string): Promise<void> {
-    const leader: string = await waitFor(() => this.send("GET status/leader"), Boolean);
+    const leader = await waitFor<string>(() => this.send("GET status/leader"), Boolean);
     const down = numbers.find((server) => !leader.startsWith(`${addressOf(this.name, server)}:`)) as number;
     const moved = numbers.filter((server) => server !== down);
     await this.servers.splice(down - 1, 1)[0]?.stop();
@@ -98,7 +98,7 @@ class Datacenter {
     return RunningAgent.start({ command: this.program, address: addressOf(this.name, server), args, ready: /agent running/ });
   }
 
-  /** Copies the files of `consul tls init` for this datacenter and program. Returns their folder. */
+  /** Copies the files of `consul tls init` for this datacenter and program. Returns the copy. */
   #configure(server: number): string {
     const folder = join(this.#folder, `${this.name}-s${server}`);
     const [isPrimary, isOurs] = [this.name === "dc1", this.program === consulPath];

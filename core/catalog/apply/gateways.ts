@@ -110,7 +110,7 @@ function* linkRecords(
   );
 }
 
-/** For other links, Consul's `ServiceKind` depends on whether the entry or the service came first. */
+/** For other links, Consul's `ServiceKind` depends on the order of the writes. */
 function hasServiceKind(link: GatewayServiceLink): boolean {
   return link.GatewayKind === "terminating-gateway" && !link.FromWildcard && !isWildcard(link);
 }

@@ -1,4 +1,4 @@
-/** What the agents of Consul need in our replies, and what we must not take from theirs. */
+/** Replies that the agents of Consul depend on, and replies of theirs that are corrected. */
 import { newAgentToken } from "../../../core/acl/tokens.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
 import { Fields } from "../../../core/codec/fields.ts";
