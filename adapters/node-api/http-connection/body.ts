@@ -12,7 +12,7 @@ const readAheadBytesMax = 65_536;
  * Most bytes of a body that are read and dropped after the answer, so that the connection can go
  * on. The same as in Go.
  */
-const droppedBytesMax = 262_144;
+const droppedBodyBytesMax = 262_144;
 
 /** The connection that a body comes from, as far as the body controls it. */
 export interface BodyFlowControl {
@@ -70,7 +70,7 @@ export class RequestBody {
 
   /** True if reading the rest costs less than a new connection. */
   get isWorthDropping(): boolean {
-    return !this.#awaitsContinue && this.#chunks === undefined && this.#left <= droppedBytesMax;
+    return !this.#awaitsContinue && this.#chunks === undefined && this.#left <= droppedBodyBytesMax;
   }
 
   /**

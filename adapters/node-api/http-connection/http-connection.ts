@@ -23,7 +23,7 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
  */
 const sentAheadBytesMax = 65_536;
 /** After its last answer, a connection reads this much, so that its client gets to read. */
-const droppedBytesMax = 1_048_576;
+const lingerBytesMax = 1_048_576;
 /** A longer request joins no batch, because its further pieces would pile up meanwhile. */
 const batchedBytesMax = 4096;
 /** An answer up to this size is never refused. It is charged only if the socket is full. */
@@ -92,7 +92,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   /** The client has closed its side, or the whole connection. */
   #ended = false;
   #closing = false;
-  #droppedBytes = 0;
+  #lingerBytes = 0;
   #closed = false;
   /** Everything has been written, and the system has accepted it. */
   #flushed = false;
@@ -177,7 +177,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   readonly #onData = (chunk: Bytes): void => {
     if (this.#closing && this.#request === undefined) {
-      this.#droppedBytes += chunk.length;
+      this.#lingerBytes += chunk.length;
       this.flowChanged();
       return;
     }
@@ -540,7 +540,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
     const isAhead = this.#unread.length > (this.#blocked ? 0 : aheadMax);
-    const isFull = isAhead || this.#droppedBytes > droppedBytesMax || this.#body?.isFull === true;
+    const isFull = isAhead || this.#lingerBytes > lingerBytesMax || this.#body?.isFull === true;
     if (isFull !== this.#socket.isPaused()) {
       if (isFull) this.#socket.pause();
       else this.#socket.resume();
