@@ -45,6 +45,14 @@ describe("agent.changes()", () => {
     assert.deepEqual(lengths, ["reset", 300_000, 300_000, 300_000, "ready", 3]);
   });
 
+  it("GET /v1/changes gives the server a batch in one piece, so that all of it is charged", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    await put(agent, "kv/a", "a".repeat(300_000));
+    const reader = (await agent.fetch("/v1/changes?stream&kind=key&after=state")).body?.getReader();
+    assert.ok(((await reader?.read())?.value?.length ?? 0) > 400_000);
+    await reader?.cancel();
+  });
+
   it("agent.changes() throws on an invalid `after` or `kinds` option, and names the value", async () => {
     await using agent = await createAgent({ listen: "none" });
     assert.throws(() => agent.changes({ after: "yesterday" }), /"yesterday": expected the ID of a change/);

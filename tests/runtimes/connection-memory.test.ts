@@ -37,8 +37,12 @@ function limitedTo(bytesMax: number) {
   return { admission, streams, holds };
 }
 
+const sharedPiece = new Uint8Array(20 * mebibyte);
+
 function respond({ target, cancel }: DirectRequest): DirectResponse | Promise<DirectResponse> {
   const response = { status: 200, headers: [], body: new Uint8Array(target === "/large" ? 20 * mebibyte : 2) };
+  if (target === "/stream")
+    return { ...response, stream: new ReadableStream({ start: (controller) => controller.enqueue(sharedPiece) }) };
   return target === "/wait" ? new Promise((resolve) => cancel.addEventListener("abort", () => resolve(response))) : response;
 }
 
@@ -76,6 +80,23 @@ describe("the memory of HTTP/1.1", () => {
       (await dial()).write(utf8(request));
       await holds((bytes) => bytes >= bytesMin);
     });
+
+  it("the HTTP/1.1 server charges a piece that streams share once, until all have read it", async (test) => {
+    const { dial, holds } = await servingHttp(test, 32 * mebibyte, false);
+    const clients = [await dial(), await dial(), await dial()];
+    for (const client of clients) client.write(utf8("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n"));
+    for (const client of clients) {
+      await holds((bytes) => bytes >= sharedPiece.length);
+      for (let left = sharedPiece.length; left > 0; ) left -= (await client.read())?.length ?? assert.fail("the stream ended");
+    }
+    await holds((bytes) => bytes < mebibyte);
+  });
+
+  it("the HTTP/1.1 server ends a stream before a piece for which no memory is left", async (test) => {
+    const client = await (await servingHttp(test, 24 * mebibyte, false)).dial();
+    client.write(utf8("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n"));
+    for (let bytes = await client.read(); bytes !== undefined; bytes = await client.read()) assert.ok(!bytes.includes(0));
+  });
 
   it("the HTTP server answers 429 to a connection for which no memory is left, and gives all back at the end", async (test) => {
     const { dial, holds } = await servingHttp(test, 32 * kibibyte, false);

@@ -401,11 +401,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     if (close) this.#end();
   }
 
-  /**
-   * Sends a body of unknown length in chunks. Never holds more of it in memory than the socket
-   * accepts.
-   */
+  /** Sends a body of unknown length in chunks. Holds one piece of it at a time. */
   async #sendPieces(request: IncomingRequest, head: Bytes, body: BodyStreamReader): Promise<void> {
+    const { account } = this.#client;
     const wanted = (): boolean => this.#request === request && request.method !== "HEAD";
     if (this.#request === request) this.#socket.write(head);
     this.#isStreaming = true;
@@ -416,10 +414,24 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
         if (!request.isOld) this.#socket.write(lastChunk);
         return;
       }
-      if (!this.#socket.write(request.isOld ? piece : encodeChunk(piece))) await this.#drained();
-      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+      if (piece.length <= pieceBytesMax) await this.#sendPiece(request, piece);
+      else if (account.hold(piece)) await this.#sendPiece(request, piece).finally(() => account.release(piece));
+      else {
+        await body.cancel();
+        throw new AgentError("rate-limited", { message: "Ended a response, because too little memory is left for its client" });
+      }
     }
     await body.cancel();
+  }
+
+  async #sendPiece(request: IncomingRequest, piece: Bytes): Promise<void> {
+    let at = 0;
+    do {
+      const part = piece.subarray(at, at + pieceBytesMax);
+      at += part.length;
+      if (!this.#socket.write(request.isOld ? part : encodeChunk(part))) await this.#drained();
+      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+    } while (at < piece.length && this.#request === request);
   }
 
   /** Waits until the client has read, or is gone. */

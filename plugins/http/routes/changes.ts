@@ -16,7 +16,6 @@ import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
-import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { isServerOutageError, messageOf } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
@@ -33,10 +32,8 @@ import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.t
 import { parseQueryString, type QueryValues } from "../query-string.ts";
 import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
 import { concatInTurns, metaHeaders } from "../shared.ts";
-import { UnsentBodyMemoryLimiter, type UnsentBodyReader } from "../unsent-bodies.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {
-  const unsent = new UnsentBodyMemoryLimiter(context.clock);
   return [
     {
       path: "/v1/changes",
@@ -50,7 +47,7 @@ export function changesRoutes(context: ApiContext): readonly Route[] {
         const index = query.get("index") === "0" ? "" : query.get("index");
         const start = parseStartPosition(request.header("last-event-id") || index || query.get("after"));
         const readerOptions = { store: context.agent.store, selection: readSelection(query), options, cancel };
-        if (wantsEvents(query, request.header("accept"))) return stream(context, request, readerOptions, start, unsent);
+        if (wantsEvents(query, request.header("accept"))) return stream(context, request, readerOptions, start);
         return list(context, request, readerOptions, start);
       },
     },
@@ -172,7 +169,6 @@ async function stream(
   request: HttpRequest,
   readerOptions: ReaderOptions,
   start: StartPosition,
-  unsent: UnsentBodyMemoryLimiter,
 ): Promise<HttpReply> {
   const reader: ChangeReadContext<Batch> = {
     ...readerOptions,
@@ -191,7 +187,7 @@ async function stream(
   const headers = [...eventHeaders, ...headersOf(first)];
   const cancel = new CancelSource();
   const end = abortWith(request.cancel, cancel);
-  const pieces = piecesOf({ ...reader, cancel }, sendingOf(first, unsent), unsent, context.clock);
+  const pieces = piecesOf({ ...reader, cancel }, sendingOf(first), context.clock);
   const source = {
     async pull(controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> {
       const next = await pieces.next().catch((error: unknown) => {
@@ -207,59 +203,47 @@ async function stream(
   return { status: 200, headers, body: emptyBytes, stream: new ReadableStream<Uint8Array>(source, { highWaterMark: 0 }) };
 }
 
-/** A batch on its way to one client and the cursor after it, or a batch that must be streamed. */
-type Sending = { readonly body: UnsentBodyReader; readonly index: LogIndex } | ChangeBatch<Batch>;
+/**
+ * A batch on its way to one client and the cursor after it, or a batch that must be streamed. The
+ * body is taken out when it is sent, so that a stream that waits does not keep it in memory.
+ */
+type Sending = { readonly unsent: Bytes[]; readonly index: LogIndex } | ChangeBatch<Batch>;
 
-function sendingOf(result: ChangeBatch<Batch> | undefined, unsent: UnsentBodyMemoryLimiter): Sending | undefined {
+function sendingOf(result: ChangeBatch<Batch> | undefined): Sending | undefined {
   if (result === undefined || result.rendered.isTooLarge) return result;
-  return { body: unsent.add(result.rendered.body), index: result.meta.index };
+  const { body } = result.rendered;
+  return { unsent: body.length > 0 ? [body] : [], index: result.meta.index };
 }
 
-/** Yields a batch. Returns the cursor after it, or undefined if the reader is gone. */
-async function* piecesOfBatch(
-  reader: ReaderOptions,
-  sending: Sending,
-  unsent: UnsentBodyMemoryLimiter,
-  clock: Clock,
-): AsyncGenerator<Bytes, LogIndex | undefined> {
-  if ("request" in sending) {
-    const { meta, rendered } = await streamBatch(reader, sending, events);
-    if (!("streamed" in rendered))
-      return yield* piecesOfBatch(reader, { body: unsent.add(rendered.body), index: meta.index }, unsent, clock);
+/**
+ * Yields a batch, and returns the cursor after it. A body in memory is one piece, so that the
+ * server charges all of it to the connection, and counts it once for all streams that share it.
+ */
+async function* piecesOfBatch(reader: ReaderOptions, sending: Sending): AsyncGenerator<Bytes, LogIndex> {
+  if ("unsent" in sending) {
+    yield* sending.unsent.splice(0);
+    return sending.index;
+  }
+  const { meta, rendered } = await streamBatch(reader, sending, events);
+  if ("streamed" in rendered) {
     const release = abortWith(reader.cancel, { abort: rendered.streamed.release });
     yield* rendered.streamed.content;
     release();
-    return meta.index;
-  }
-  const { body, index } = sending;
-  const release = abortWith(reader.cancel, { abort: body.release });
-  const turns = new Turns(clock);
-  for (let piece = body.next(); piece !== "sent"; piece = body.next()) {
-    if (reader.cancel.aborted) return undefined;
-    if (piece === "dropped") throw new Error("Ended a stream of changes, because too many large responses are unread");
-    yield piece;
-    if (turns.over) await turns.next();
-  }
-  release();
-  return index;
+  } else yield rendered.body;
+  return meta.index;
 }
 
 /**
  * The next batch is read only when the client has taken the last one. So nothing piles up for a
  * slow client: it falls behind, and in the end gets a reset.
  */
-async function* piecesOf(
-  reader: ChangeReadContext<Batch>,
-  sending: Sending | undefined,
-  unsent: UnsentBodyMemoryLimiter,
-  clock: Clock,
-): AsyncGenerator<Bytes> {
+async function* piecesOf(reader: ChangeReadContext<Batch>, sending: Sending | undefined, clock: Clock): AsyncGenerator<Bytes> {
   while (sending !== undefined) {
-    const index: LogIndex | undefined = yield* piecesOfBatch(reader, sending, unsent, clock);
-    if (index === undefined) return;
+    const index: LogIndex = yield* piecesOfBatch(reader, sending);
+    if (reader.cancel.aborted) return;
     // An ID without data moves the client's cursor past the changes that it has not selected.
     yield utf8(`id: ${index}\n\n`);
     // An answer that was awaited here could stay in the generator's frame, with its whole body.
-    sending = await nextChanges(reader, { index }, clock).then((result) => sendingOf(result, unsent));
+    sending = await nextChanges(reader, { index }, clock).then(sendingOf);
   }
 }
