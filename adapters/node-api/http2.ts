@@ -137,7 +137,7 @@ class ServerSession implements Http2Session {
     if (length > headerBytesMax) return this.#fail(`headers have more than ${headerBytesMax} bytes`, cost);
     // A client must not start more work by resetting the streams that count (CVE-2023-44487).
     if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
-    if (!this.#account.take(cost)) return this.#refuse(stream, cost);
+    if (!this.#account.take(cost, true)) return this.#refuse(stream, cost);
     this.#refusedBytes = Math.max(0, this.#refusedBytes - streamBytes);
     this.#link.adopt(stream);
     if (stream.hasBody) this.#uploads.set(id, stream);

@@ -22,8 +22,8 @@ export function sourceFromBytes(content: Bytes): ByteSource {
 
 export interface ValueLimits extends DecodeLimits {
   /**
-   * Called with the memory for each part of a value that has arrived, before more is awaited. That
-   * includes its decoded form. If it throws, the reading ends with that error.
+   * Called with the memory for each part of a value that has arrived, before more is awaited. The
+   * last part includes its decoded form. If it throws, the reading ends with that error.
    */
   readonly charge?: (length: number) => void;
 }
@@ -120,7 +120,7 @@ export class ValueReader {
     for (;;) {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax);
       if (scan.lengthMin > bytesMax) return Number.POSITIVE_INFINITY;
-      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start) + scan.decodedBytes;
+      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start) + (isWhole ? scan.decodedBytes : 0);
       charge?.(memory - charged);
       charged = memory;
       if (isWhole) {

@@ -16,6 +16,11 @@ const addressShare = 3 / 4;
 const addressBytesMax = 256 * 1024 * 1024;
 /** Verified peers give way only if they hold so many times as much as the peers of another port. */
 const verifiedWeight = 4;
+/**
+ * If memory is refused before it is allocated, only the last input becomes garbage. Counting all of
+ * it would let a short message that asks for much cause a whole garbage collection.
+ */
+const refusedInputBytesMax = 256 * 1024;
 
 /** The memory of a queued buffer besides its content, which may be a single byte. */
 export const bufferOverheadBytes = 512;
@@ -24,8 +29,11 @@ export const pausedSocketBytes = 131_072;
 
 /** The memory that one connection holds. All of it is given back when the connection ends. */
 export interface ConnectionAccount {
-  /** For memory that can be refused. If this returns false, nothing is taken. */
-  take(length: number): boolean;
+  /**
+   * For memory that can be refused. If this returns false, nothing is taken. `isAllocated` says
+   * that the memory is in use already, so that a refusal turns all of it into garbage.
+   */
+  take(length: number, isAllocated?: boolean): boolean;
   /** For memory that is in use already. Without room, it may close this very connection. */
   charge(length: number): void;
   /** Gives back what was taken or charged. */
@@ -59,7 +67,7 @@ export interface AccountOwner {
   readonly evict: () => void;
 }
 
-/** Hears of each request for memory. All that is given back or refused becomes garbage. */
+/** Hears of each request for memory, with the `length` that will become garbage. */
 export type DemandListener = (length: number, isFull: boolean) => void;
 
 export class ConnectionBudget {
@@ -101,8 +109,8 @@ export class Account implements ConnectionAccount {
     this.#usage = root.child(owner.port).child(owner.host).child(this);
   }
 
-  take(length: number): boolean {
-    if (!this.#makeRoom(length)) return false;
+  take(length: number, isAllocated = false): boolean {
+    if (!this.#makeRoom(length, isAllocated)) return false;
     this.#usage?.add(length);
     return true;
   }
@@ -118,7 +126,7 @@ export class Account implements ConnectionAccount {
   }
 
   hold(bytes: Bytes): boolean {
-    if (!this.#root.holds(bytes) && !this.#makeRoom(bytes.length)) return false;
+    if (!this.#root.holds(bytes) && !this.#makeRoom(bytes.length, true)) return false;
     this.#usage?.hold(bytes);
     return true;
   }
@@ -138,12 +146,16 @@ export class Account implements ConnectionAccount {
     this.#usage = undefined;
   }
 
-  #makeRoom(length: number): boolean {
+  #makeRoom(length: number, isAllocated: boolean): boolean {
+    const isFull = this.#root.bytes + length > this.#bytesMax;
+    const hasRoom = this.#evictFor(length);
+    this.#onDemand(hasRoom || isAllocated ? length : Math.min(length, refusedInputBytesMax), isFull || !hasRoom);
+    return hasRoom;
+  }
+
+  #evictFor(length: number): boolean {
     const address = this.#usage?.parent;
-    const isOverShare =
-      address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax);
-    this.#onDemand(length, isOverShare || this.#root.bytes + length > this.#bytesMax);
-    if (isOverShare) return false;
+    if (address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax)) return false;
     while (this.#root.bytes + length > this.#bytesMax) {
       // Addresses of about the same size would close each other's connections without end.
       const larger = address.parent?.largerSibling(length) ?? address.largerSibling(address.bytes + length);

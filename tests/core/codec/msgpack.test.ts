@@ -254,6 +254,15 @@ describe("msgpack", () => {
     );
   });
 
+  it("msgpack ValueReader charges the decoded form of a value only when all of it has arrived", async () => {
+    const charges: number[] = [];
+    await trickling([...encode(Array(150).fill({}))], 100).value(1000, { charge: (length) => charges.push(length) });
+    assert.deepEqual(
+      charges.map((length) => length > 1000),
+      [false, true],
+    );
+  });
+
   it("msgpack ValueReader reads a map entry by entry", async () => {
     await fc.assert(
       fc.asyncProperty(fc.dictionary(fc.string(), encodable), fc.integer({ min: 1, max: 50 }), async (fields, chunk) => {

@@ -28,6 +28,16 @@ describe("the budget of connections", () => {
     }
   });
 
+  it("the connection budget reports refused memory as garbage in full only if it was allocated", () => {
+    const garbage: number[] = [];
+    const budget = new ConnectionBudget(1_000_000, (length) => garbage.push(length));
+    const account = budget.open({ port: "rpc", host: "a", evict() {} }, 500_000);
+    account?.take(2_000_000);
+    account?.take(2_000_000, true);
+    account?.hold(new Uint8Array(2_000_000));
+    assert.deepEqual(garbage, [500_000, 262_144, 2_000_000, 2_000_000]);
+  });
+
   it("a full connection budget closes the largest connection of the largest address for a smaller one", () => {
     const { open, evicted, budget } = budgetOf(100);
     for (const length of [10, 30, 20]) open("http", "a", length);
