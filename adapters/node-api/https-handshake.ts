@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Clock } from "../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
@@ -49,7 +49,7 @@ export class HttpsHandshakes {
     const clock = this.#clock;
     const stream = new SocketStream(socket, { account });
     const { host } = stream.remote;
-    const timer = clock.after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
+    const timer = pauseAwareClock(clock).after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
     const leave = this.#slots.take(host, () => stream.abort(new Error("too many handshakes are under way")));
     try {
       const first = await stream.read();

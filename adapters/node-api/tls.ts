@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import type { Clock } from "../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/ports/streams.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -84,7 +84,7 @@ export async function handshake(
   dependencies.allowHalfOpen = false;
   try {
     const socket = await withTimeout(
-      clock,
+      pauseAwareClock(clock),
       handshakeTimeoutOf(options),
       side === "client"
         ? clientHandshake(dependencies, options, trusted)

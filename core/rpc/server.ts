@@ -11,7 +11,7 @@ import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-b
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import type { Clock } from "../ports/clock.ts";
+import { type Clock, pauseAwareClock } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
@@ -201,7 +201,7 @@ class Server implements RpcServer {
 
   #firstByte(stream: ByteStream): Promise<Opening> {
     const { clock, limits } = this.#options;
-    return readFirstByte(stream, { clock, timeout: limits.handshakeTimeout });
+    return readFirstByte(stream, { clock: pauseAwareClock(clock), timeout: limits.handshakeTimeout });
   }
 
   /** Asks the gate. Closes the connection and returns undefined if it refuses. */

@@ -3,9 +3,10 @@ import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
-import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
+import { encodeRequest, encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { firstByte } from "../../../core/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServerOptions } from "../../../core/rpc/server.ts";
+import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
@@ -53,6 +54,17 @@ describe("unauthenticated callers at the server port", () => {
       await world.settle(world.streams(`10.1.0.${number}`).connect(at, { timeout: 1000 }));
     const newClient = new RpcClient({ streams: world.streams("127.0.0.10"), clock: world.clock });
     for (const caller of [client, newClient]) await world.settle(caller.call(at, "Status.Ping", {}, { timeout: 1000 }));
+  });
+
+  it("the RPC server reads a first byte whose timeout passed during its own pause", async () => {
+    const clock = new VirtualClock();
+    const { world } = await serving(ping, { clock: Object.assign(clock, { pauseAware: new PauseAwareClock(clock) }) });
+    const stream = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
+    await world.pass(100);
+    clock.skip(10_000);
+    await clock.advance(0);
+    stream.write(concat([Uint8Array.of(firstByte.consul), encodeRequest({ sequence: 1, method: "Status.Ping", args: {} })]));
+    assert.equal((await world.settle(readResponse(new ValueReader(stream))))?.error, "");
   });
 
   it("the RPC server rate-limits failing TLS handshakes from one address", async () => {

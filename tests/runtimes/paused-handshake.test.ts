@@ -1,0 +1,53 @@
+/** A pause of a listener does not make the handshakes of its clients time out. */
+import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
+import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import type { Address } from "../../core/ports/net.ts";
+import type { ByteStream } from "../../core/ports/streams.ts";
+import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
+import { text, utf8 } from "../../core/types/bytes.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
+import { tlsOptions } from "../contract/certificates.ts";
+import { ample } from "../contract/subject.ts";
+import { assert, itWithCleanup as it } from "../support/harness.ts";
+import { createRuntime } from "../support/this-runtime.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
+
+it("the HTTPS listener completes a handshake whose timeout passed during its own pause", async (test) => {
+  const { logger, streams, tls } = createRuntime({ logSink() {} });
+  const clock = new VirtualClock();
+  Object.assign(clock, { pauseAware: new PauseAwareClock(clock) });
+  const admission = new ConnectionAdmission(
+    () => undefined,
+    { log() {} },
+    () => new ConnectionBudget(Infinity),
+  );
+  const listener = await createHttpServer(clock, logger, admission).serve({
+    at: { host: "127.0.0.1", port: 0 },
+    fetch: () => new Response(""),
+    tls: () => ({ ...tlsOptions("server"), verifyPeer: false, timeout: ample }),
+    limits: { headerBytesMax: 1024, connectionsPerClientMax: () => 1 },
+  });
+  const plain = await streams.connect(listener.local as Address, { timeout: ample });
+  test.after(async () => {
+    plain.abort(new Error("the test is done"));
+    await Promise.all([listener.close(0), clock.advance(0)]);
+  });
+  let reads = 0;
+  const pausing: ByteStream = {
+    local: plain.local,
+    remote: plain.remote,
+    async read() {
+      const bytes = await plain.read();
+      if (reads++ === 0) clock.skip(2 * ample);
+      await clock.advance(0);
+      return bytes;
+    },
+    write: (bytes) => plain.write(bytes),
+    drained: () => plain.drained(),
+    closeWrite: () => plain.closeWrite(),
+    abort: (reason) => plain.abort(reason),
+  };
+  const secure = await tls.wrap(pausing, "client", { ...tlsOptions("client"), timeout: ample });
+  secure.write(utf8("GET / HTTP/1.1\r\nHost: a\r\n\r\n"));
+  assert.match(text((await secure.read()) ?? utf8("")), /^HTTP\/1.1 200/);
+});
