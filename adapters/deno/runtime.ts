@@ -3,6 +3,7 @@ import type { OutputDescriptor } from "../node-api/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { aesGcm } from "../shared/aes-gcm.ts";
 import { selfHealingListeners } from "./self-healing-listener.ts";
+import { soon } from "./soon.ts";
 
 const outputSink = { write, hidesPartialWrites: true };
 
@@ -13,7 +14,7 @@ const outputSink = { write, hidesPartialWrites: true };
  * request, and supports neither client certificates nor limits.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
-  return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: selfHealingListeners, outputSink }, options);
+  return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: selfHealingListeners, outputSink, soon }, options);
 }
 
 /** The part of Deno's own API that is used here. No installed package declares it. */

@@ -8,8 +8,9 @@ import { grantedEnvironment, ifReadable } from "./permissions.ts";
 
 /**
  * `Clock` over `performance.now`, `setTimeout` and `setImmediate`, which Node, Bun and Deno share.
+ * On Node and Bun, `setImmediate` comes after all sockets and files that are ready.
  */
-export function createClock(): Clock {
+export function createClock(soon = (fire: () => void): void => void setImmediate(fire)): Clock {
   let zone: TimeZone | undefined;
   let pauseAware: Clock | undefined;
   const clock: Clock = {
@@ -24,8 +25,7 @@ export function createClock(): Clock {
       return pauseAware;
     },
     after: (delay, fire) => new PlatformTimer(delay, fire),
-    // setImmediate comes after all sockets and files that are ready in this turn of the event loop.
-    soon: (fire) => void setImmediate(fire),
+    soon,
   };
   return clock;
 }

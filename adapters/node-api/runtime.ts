@@ -94,6 +94,8 @@ export interface RuntimeSpecificParts {
   readonly aes192?: Pick<Crypto, "seal" | "open">;
   /** Default: that of V8. */
   createMemory?(host: Host): Memory;
+  /** Default: `setImmediate`. */
+  readonly soon?: Clock["soon"];
   /** Default: node:dgram. */
   createDatagrams?(clock: Clock): Datagrams;
   /** Default: plain listeners of node:net and node:tls. */
@@ -101,7 +103,7 @@ export interface RuntimeSpecificParts {
 }
 
 export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: RuntimeOptions): FullRuntime {
-  const clock = createClock();
+  const clock = createClock(parts.soon);
   const crypto = createCrypto(parts.aes192);
   const resourceExhaustion = new ExhaustionRetrier(clock, {
     log: (level, message, fields) => logger.log(level, message, fields),

@@ -1,5 +1,6 @@
 import { runSoon } from "../../core/ports/clock.ts";
 import { assert, describe } from "../support/harness.ts";
+import { pair } from "./streams.ts";
 import { claim, deferred, type Subject } from "./subject.ts";
 
 export function clockContract(subject: Subject): void {
@@ -91,6 +92,45 @@ export function clockContract(subject: Subject): void {
       }
       assert.ok(clock.wall() > Date.UTC(2020, 0) && clock.wall() < Date.UTC(2100, 0));
       assert.equal(clock.wall() % 1, 0);
+    });
+  });
+}
+
+/** For a clock that shows real time, in a runtime that has sockets. */
+export function busyClockContract(subject: Subject<"streams">): void {
+  const { clock } = subject.runtime;
+  const [taskTime, tasksPerReadMax, reads] = [15, 10, 5];
+  const busyTask = async (): Promise<void> => {
+    await new Promise<void>((resolve) => runSoon(clock, resolve));
+    for (const end = clock.monotonic() + taskTime; clock.monotonic() < end; );
+  };
+
+  describe(`busy clock of ${subject.name}`, () => {
+    claim(subject, "Clock.soon lets sockets be read between long tasks that follow each other", async () => {
+      const { near, far, listener } = await pair(subject);
+      let tasks = 0;
+      for (let count = 0; count < reads; count++) {
+        let hasArrived = false;
+        void far.read().then(() => {
+          hasArrived = true;
+        });
+        near.write(Uint8Array.of(count));
+        for (; !hasArrived; tasks++) await busyTask();
+      }
+      await listener.close();
+      assert.ok(tasks <= reads * tasksPerReadMax, `${reads} reads took ${tasks} tasks`);
+    });
+
+    claim(subject, "Clock.soon keeps the order of long tasks that follow each other", async () => {
+      let order = "";
+      const work = async (name: string): Promise<void> => {
+        for (let count = 0; count < 5; count++) {
+          await busyTask();
+          order += name;
+        }
+      };
+      await Promise.all([work("a"), work("b"), work("c")]);
+      assert.equal(order, "abc".repeat(5));
     });
   });
 }

@@ -128,17 +128,7 @@ async function startAgent(command: string): Promise<Victim> {
   const [https] = (await freePorts(1)) as [number];
   const { cert_file, key_file } = await certificateFiles();
   const settings = `ports { https = ${https} } cert_file = "${cert_file}" key_file = "${key_file}" performance { raft_multiplier = 1 }`;
-  // Deno rarely reads its sockets while it is busy, so a handshake can take many seconds.
-  const timeouts =
-    process.env["CONSUL_RUNTIME"] === "deno" ? 'limits { https_handshake_timeout = "3m" rpc_handshake_timeout = "3m" }' : "";
-  const args = [
-    "-server",
-    "-bootstrap",
-    "-node=victim",
-    "-bind=127.0.0.1",
-    `-data-dir=${temporaryFolder()}`,
-    `-hcl=${settings} ${timeouts}`,
-  ];
+  const args = ["-server", "-bootstrap", "-node=victim", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, `-hcl=${settings}`];
   const agent = await RunningAgent.start({ command, args });
   agent.discardOutput();
   for (let key = 0; key < 4; key++)

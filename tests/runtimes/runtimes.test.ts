@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { World } from "../simulator/world.ts";
 import { compression } from "../../adapters/node-api/compression.ts";
-import { clockContract } from "../contract/clock.ts";
+import { busyClockContract, clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";
 import { cryptoContract } from "../contract/crypto.ts";
 import { requestContract, bothFamiliesContract, datagramsContract, multicastContract } from "../contract/datagrams.ts";
@@ -38,6 +38,7 @@ const real = {
 };
 
 clockContract(real);
+busyClockContract(real);
 randomContract(real);
 cryptoContract(real);
 datagramsContract(real);

@@ -90,8 +90,6 @@ const malformed = "goes on sending after malformed input";
 
 /** The attacks expect values of 400 KB below this prefix, which everybody may read. */
 export const largeKeys = `${"large".repeat(40)}/`;
-/** Of one connection of HTTP. Deno rarely reads its sockets while it is busy, and others wait. */
-const largeRequestsMax = process.env["CONSUL_RUNTIME"] === "deno" ? 2 : undefined;
 let serial = 0;
 /** Readers share the response for all keys, but each prefix has its own. */
 const largePrefix = (): string => largeKeys.slice(0, 1 + (serial++ % largeKeys.length));
@@ -101,10 +99,11 @@ const get = (path: string, lines = ""): string => `GET ${path} HTTP/1.1\r\nHost:
 
 export const http1Attacks: Record<string, Attack> = {
   [malformed]: sends("GET\0/ HTTP/9\r\n\r\n", filler),
-  "never reads": neverReads(sends("", () => get(largePath()), largeRequestsMax)),
-  "reads compressed responses slowly": readsSlowly(
-    sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"), largeRequestsMax),
+  "never reads": neverReads(sends("", () => get(largePath()))),
+  "never reads a stream of changes": neverReads(
+    sends("", () => get(`/v1/changes?stream&after=state&prefix=${largePrefix()}`), 1),
   ),
+  "reads compressed responses slowly": readsSlowly(sends("", () => get(largePath(), "Accept-Encoding: gzip\r\n"))),
   "waits with long headers": sends("", () => get(blockingPath(), `X: ${"x".repeat(1_000_000)}\r\n`), 1),
   "waits with a long filter": sends(
     "",
@@ -141,9 +140,9 @@ function http2Attacks(before: Piece, headersOf: (kind: "large" | "blocking") => 
   const wide = join(opening(2 ** 30), frame(frameType.window, 0, 0, word(2 ** 30)));
   return {
     [malformed]: sends(join(opening(0), frame(frameType.headers, 12, 1, join("\xc8\x82"))), times(4, unknownFrame)),
-    "never reads": neverReads(sends(wide, (index) => request(index, "large"), largeRequestsMax)),
+    "never reads": neverReads(sends(wide, (index) => request(index, "large"))),
     "never reads the answers to its pings": neverReads(sends(wide, times(1000, frame(frameType.ping, 0, 0, Buffer.alloc(8))))),
-    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"), largeRequestsMax)),
+    "reads slowly": readsSlowly(sends(opening(1), (index) => request(index, "large"))),
     "waits on many streams": sends(
       opening(0),
       (index) => join(...Array.from({ length: 50 }, (_, at) => request(50 * index + at, "blocking"))),

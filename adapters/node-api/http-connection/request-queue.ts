@@ -6,8 +6,6 @@ import type { Millis } from "../../../core/types/ids.ts";
 const busyMax: Millis = 10;
 /** The most requests that leave the queue in one iteration. */
 const begunAtOnceMax = 64;
-/** Follows an iteration that used up its time. Deno rarely reads sockets while tasks are ready. */
-const idleTime: Millis = 1;
 /** The time that each address gets in a round. */
 const quantum: Millis = 1;
 
@@ -90,8 +88,7 @@ export class RequestQueue {
         last = client && { client, begunAt: now };
         return;
       }
-      if (now < end || this.#length === 0) this.#planAgain();
-      else this.#clock.after(idleTime, () => this.#planAgain());
+      this.#planAgain();
     };
     for (let count = tasksLeft; count > 0; count--) runSoon(this.#clock, task);
   }

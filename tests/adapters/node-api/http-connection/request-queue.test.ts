@@ -19,13 +19,7 @@ const get = (target: string): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n\r
 /** A server whose clock stands still, except that a request for "/slow" takes 100 ms. */
 function server() {
   let now = 0;
-  const real = createClock();
-  const timers: unknown[] = [];
-  const after: typeof real.after = (delay, fire) => {
-    timers.push(delay);
-    return real.after(delay, fire);
-  };
-  const clock = { ...real, monotonic: () => now, after };
+  const clock = { ...createClock(), monotonic: () => now };
   const handled: string[] = [];
   const connections: HttpConnection[] = [];
   const owner: SharedServerContext = {
@@ -47,7 +41,6 @@ function server() {
   return {
     handled,
     connections,
-    timers,
     /** Uses up the time of this iteration of the event loop. */
     overload(): void {
       owner.queue.mustWait();
@@ -91,14 +84,6 @@ describe("a server with more requests than it can handle", () => {
     await handle(1);
     assert.equal(handled.length, 1);
     await handle(3);
-  });
-
-  it("the HTTP server waits for a timer after an expensive request, so that Deno reads its sockets", async () => {
-    const { handled, overload, connect, handle, timers } = server();
-    overload();
-    for (let count = 0; count < 2; count++) connect("10.0.0.1", get("/slow"));
-    await handle(2);
-    assert.deepEqual([handled.length, timers.length], [2, 1]);
   });
 
   it("the HTTP server forgets a waiting request when its connection closes", async () => {
