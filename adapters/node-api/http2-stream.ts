@@ -74,6 +74,11 @@ export class NodeStream implements Http2Stream {
   }
 }
 
+interface Backpressure {
+  /** Defined while the connection is full. */
+  readonly blocked: Promise<void> | undefined;
+}
+
 export class ServerStream implements Http2ServerStream {
   readonly hasBody: boolean;
   readonly #stream: ServerHttp2Stream;
@@ -81,10 +86,12 @@ export class ServerStream implements Http2ServerStream {
   #follows: Parameters<Http2ServerStream["respond"]>[1] | undefined;
   #written: Promise<unknown> | undefined;
   readonly #account: ConnectionAccount;
+  readonly #output: Backpressure;
   /** The charge for the part of the body that waits in the runtime. */
   #unreadBytes = 0;
 
-  constructor(stream: ServerHttp2Stream, headers: string[], hasBody: boolean, account: ConnectionAccount) {
+  constructor(stream: ServerHttp2Stream, headers: string[], hasBody: boolean, account: ConnectionAccount, output: Backpressure) {
+    this.#output = output;
     this.#account = account;
     this.hasBody = hasBody;
     this.#stream = stream;
@@ -142,6 +149,9 @@ export class ServerStream implements Http2ServerStream {
 
   async write(bytes: Bytes): Promise<void> {
     for (let at = 0; at < bytes.length; at += pieceBytesMax) {
+      // Deno would take all that the client's window allows, even if the client reads nothing.
+      const { blocked } = this.#output;
+      if (blocked !== undefined) await unlessCancelled(blocked, this.cancel);
       this.#demandOpen();
       let hasRoom = true;
       this.#written = new Promise((resolve) => {

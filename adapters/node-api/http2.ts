@@ -91,7 +91,7 @@ class ServerSession implements Http2Session {
     this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
       this.#knownRequests++;
       const hasBody = (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0;
-      void this.#handleRequest(new ServerStream(stream, raw, hasBody, this.#account), stream.id as number);
+      void this.#handleRequest(new ServerStream(stream, raw, hasBody, this.#account, this.#link), stream.id as number);
     });
     this.closed = this.#link.closed;
     if (!this.#account.take(sessionBytes)) this.#link.fail("too little memory is left for this client");
@@ -215,8 +215,10 @@ class Link<Session extends NodeSession> {
   readonly #streams = new Set<NodeStream | ServerStream>();
   #error: Error | undefined;
   #isClosing = false;
-  /** Settles when the peer has read what was written. */
   #drained: Promise<void> | undefined;
+  #isBlocked = false;
+  /** The charge for what the session has written while the connection was blocked. */
+  #queuedBytes = 0;
   /** Called when the session wants more input, or has ended. */
   #whenWanted: (() => void) | undefined;
 
@@ -230,6 +232,7 @@ class Link<Session extends NodeSession> {
     });
     this.#duplex.on("error", () => {}); // the session reports it
     for (const event of ["finish", "close"]) this.#duplex.on(event, () => void this.#end());
+    this.#chargeQueuedWrites();
     this.session = open(this.#duplex);
     deferDestroy(this.session);
     this.session.on("error", (error) => this.fail(messageOf(error)));
@@ -239,6 +242,11 @@ class Link<Session extends NodeSession> {
   /** The session may not have seen all of its input yet. */
   get isBusy(): boolean {
     return this.#duplex.readableLength > 0 || this.#duplex.writableLength > 0;
+  }
+
+  /** Defined while the connection is full. Settles when the peer has read what was written. */
+  get blocked(): Promise<void> | undefined {
+    return this.#isBlocked ? this.#drained : undefined;
   }
 
   adopt(stream: NodeStream | ServerStream): void {
@@ -254,10 +262,32 @@ class Link<Session extends NodeSession> {
     void this.#end();
   }
 
+  /** Deno's session ignores backpressure, so its frames wait in the duplex stream. */
+  #chargeQueuedWrites(): void {
+    const write = this.#duplex.write.bind(this.#duplex) as (...args: unknown[]) => boolean;
+    this.#duplex.write = (chunk: Bytes, ...rest: unknown[]) => {
+      if (this.#isBlocked) {
+        this.#queuedBytes += chunk.length + bufferOverheadBytes;
+        this.#connection.account?.charge(chunk.length + bufferOverheadBytes);
+      }
+      return write(chunk, ...rest);
+    };
+  }
+
   #write(bytes: Bytes, done: () => void): void {
-    if (this.#connection.write(bytes)) done();
+    if (this.#connection.write(bytes)) {
+      done();
+      return;
+    }
+    this.#isBlocked = true;
+    const unblock = (): void => {
+      this.#isBlocked = false;
+      this.#connection.account?.give(this.#queuedBytes);
+      this.#queuedBytes = 0;
+      done();
+    };
     // The next read reports a failure.
-    else this.#drained = this.#connection.drained().then(done, () => done());
+    this.#drained = this.#connection.drained().then(unblock, unblock);
   }
 
   async #run(): Promise<Error | undefined> {

@@ -14,13 +14,13 @@ import { createRpcServer, type RpcHandler } from "../../core/rpc/server.ts";
 import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { tlsOptions } from "../contract/certificates.ts";
-import { ample } from "../contract/subject.ts";
+import { ample, deferred } from "../contract/subject.ts";
 import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";
 import { flag, frame, frameType, Http2Peer, preface, requestFrame, word } from "../support/http2-peer.ts";
 import { createRuntime } from "../support/this-runtime.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
-const { clock, logger, tls } = createRuntime({ logSink() {} });
+const { clock, logger, tls, http2 } = createRuntime({ logSink() {} });
 const [kibibyte, mebibyte] = [1024, 1024 * 1024];
 const at = { host: "127.0.0.1", port: 0 };
 
@@ -145,6 +145,39 @@ describe("the memory of HTTP/2", () => {
     client.send(requestFrame(1, { expect: "much" }));
     await client.until(() => client.stream(1).reset !== undefined);
     assert.equal(client.stream(1).headers[":status"], "417");
+  });
+
+  it("the HTTP/2 server takes little of a response while a client with a wide window does not read", async (test) => {
+    const { streams, holds } = limitedTo(64 * mebibyte);
+    const isFull = deferred<void>();
+    let taken = 0;
+    const listener = await streams.listen(at, (connection) => {
+      const drained = connection.drained.bind(connection);
+      connection.drained = () => {
+        isFull.resolve();
+        return drained();
+      };
+      http2.serve(connection, {
+        streamsMax: 10,
+        headerBytesMax: kibibyte,
+        headTimeout: ample,
+        async handleRequest(stream) {
+          stream.respond([":status", "200"], "body");
+          for (; taken < 40 * mebibyte; taken += mebibyte) await stream.write(sharedPiece.subarray(0, mebibyte));
+        },
+      });
+    });
+    test.after(() => listener.close());
+    const client = await streams.connect(listener.local, { timeout: ample });
+    const settings = frame(frameType.settings, 0, 0, concat([Uint8Array.of(0, 4), word(2 ** 30)]));
+    client.write(concat([preface, settings, frame(frameType.window, 0, 0, word(2 ** 30)), requestFrame(1)]));
+    await isFull.promise;
+    // These iterations would be enough for the whole response.
+    for (let count = 0; count < 5000; count++) await new Promise((resolve) => setImmediate(resolve));
+    const takenUnread = taken;
+    client.abort(new Error("gone"));
+    assert.ok(takenUnread < 20 * mebibyte, `${takenUnread} bytes`);
+    await holds((bytes) => bytes === 0);
   });
 
   it("the HTTP/2 server charges compressed headers before their last frame", async (test) => {
