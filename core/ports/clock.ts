@@ -33,8 +33,8 @@ export interface Clock {
   readUntil?(): Millis;
   /**
    * Calls `fire` once, after everything that is ready now has run, but without waiting for anything
-   * else. So the work of many requests that arrived together can be done together. Calls that follow
-   * each other do not keep sockets from being read. Without this method, microtasks are used.
+   * else. So the work of many requests that arrived together can be done together. Repeated calls
+   * do not keep sockets from being read. Without this method, microtasks are used.
    */
   soon?(fire: () => void): void;
 }
