@@ -3,8 +3,10 @@ import { join, resolve } from "node:path";
 import { decodeCommand } from "../../core/agent/server/raft/fsm.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Host } from "../../core/ports/host.ts";
-import { entryCommand, entryNoop } from "../../core/raft/messages.ts";
+import { decodeConfiguration } from "../../core/raft/membership.ts";
+import { entryCommand, entryConfiguration, entryNoop } from "../../core/raft/messages.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { decodeHead, FrameVerifier, frameHeaderBytes, headBytesMax, snapshotMagic } from "../shared/snapshot-file.ts";
 import { WalLog } from "../shared/wal-log.ts";
 import { durableMarkFileName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
@@ -58,12 +60,13 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       return own.isDirectory() && own.dev !== (await fs().promises.stat(`${path}/..`)).dev;
     },
 
-    async readPart(path: string, at: number, length: number): Promise<Bytes> {
-      return withFileHandle(await openRegularFile(nodeFileSystem, path, "read"), async (file) => {
-        const bytes = new Uint8Array(length);
-        return bytes.subarray(0, (await file.read(bytes, 0, length, at)).bytesRead);
-      });
+    async modifiedAt(path: string): Promise<number | undefined> {
+      return (await host.stat(path)) && (await fs().promises.stat(path)).mtimeMs;
     },
+
+    freeBytes,
+    readPart,
+    readSnapshotServers,
 
     /** Unlike `RaftStore.load`, this takes none of the steps that the log plans. */
     async readLog(path: string, after: number) {
@@ -79,7 +82,32 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
         term,
         isNoop: type === entryNoop,
         command: type === entryCommand ? decodeCommand(data) : undefined,
+        servers: type === entryConfiguration ? decodeConfiguration(data)?.servers : undefined,
       }));
     },
   };
+}
+
+async function freeBytes(path: string): Promise<number | undefined> {
+  if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
+  const { bsize, blocks, bavail, files, ffree } = await nodeFileSystem.statfs(path);
+  // Some network and FUSE file systems answer with zeros.
+  if (!(blocks > 0 && bsize > 0)) return undefined;
+  return files > 0 && ffree === 0 ? 0 : bavail * bsize;
+}
+
+async function readPart(path: string, at: number, length: number): Promise<Bytes> {
+  return withFileHandle(await openRegularFile(nodeFileSystem, path, "read"), async (file) => {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, (await file.read(bytes, 0, length, at)).bytesRead);
+  });
+}
+
+async function readSnapshotServers(path: string) {
+  const frame = await readPart(path, snapshotMagic.length, frameHeaderBytes + headBytesMax);
+  const length = new FrameVerifier().length(frame, headBytesMax) ?? 0;
+  const head = decodeHead(frame.subarray(frameHeaderBytes, frameHeaderBytes + length));
+  const configuration = head && decodeConfiguration(head.configuration);
+  if (configuration === undefined) throw new Error(`${path} is corrupt`);
+  return configuration.servers;
 }

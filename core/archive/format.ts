@@ -235,7 +235,7 @@ export function raftMeta(meta: ArchiveMeta): JsonObject {
   };
 }
 
-function parseMeta(json: Bytes): ArchiveMeta {
+export function parseMeta(json: Bytes): ArchiveMeta {
   let value: unknown;
   try {
     value = JSON.parse(text(json));

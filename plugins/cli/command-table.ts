@@ -172,6 +172,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["migrate check", "Report what will move from a running Consul cluster", migrate("check")],
   ["migrate in", "Prepare a server's data directory for Proconsul", migrate("in")],
   ["migrate save", "Save a cluster's last state while its servers are stopped", migrate("save")],
+  ["migrate undo", "Give up a move, and return a server to its earlier log", migrate("undo")],
   ["monitor", "Follow the agent's log", () => load(import("./commands/monitor.ts"))],
   ["operator", "Raft and autopilot", "group"],
   ["operator autopilot", "Automatic management of the servers", "group"],

@@ -14,6 +14,7 @@ import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
+import type { RaftServer } from "../../core/raft/messages.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
@@ -41,7 +42,7 @@ export interface CliContext {
   readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */
   readonly openStorage?: (dataDirectory: string) => Promise<Storage>;
-  /** For `consul migrate in` and `back`, which fail with an error without it. */
+  /** For `consul migrate in`, `back` and `undo`, which fail with an error without it. */
   readonly dataFiles?: () => Promise<DataDirectoryAccess>;
   /**
    * Loads the configuration, runs an agent until it stops, and resolves with the exit code. The
@@ -69,6 +70,12 @@ export interface DataDirectoryAccess {
   isForeign(path: string): Promise<boolean>;
   /** Whether the folder is on another file system than its parent. */
   isMountPoint(path: string): Promise<boolean>;
+  /** The room for new files in a folder. Undefined if the system does not tell. */
+  freeBytes(path: string): Promise<number | undefined>;
+  /** The wall time of the last write, in milliseconds. Undefined if the file is missing. */
+  modifiedAt(path: string): Promise<number | undefined>;
+  /** The Raft configuration in a file of Proconsul's folder `snapshots`. */
+  readSnapshotServers(path: string): Promise<readonly RaftServer[]>;
   /** Returns fewer bytes at the end of the file. */
   readPart(path: string, at: number, length: number): Promise<Bytes>;
   /** Reads Proconsul's folder `wal` from an index on. Changes nothing. Throws `wal-corrupt`. */
@@ -81,6 +88,8 @@ interface StoredEntry {
   readonly isNoop: boolean;
   /** Undefined for a no-op, a configuration, or a chunk of a large command. */
   readonly command: Command | undefined;
+  /** Undefined unless the entry is a configuration. */
+  readonly servers: readonly RaftServer[] | undefined;
 }
 
 interface ProxyPorts {

@@ -27,7 +27,7 @@ const rows = [
   // Only this tier installs Kubernetes and the programs that build images.
   { files: /^kubernetes\//, once: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
-  { files: /^interop\/(?:go-client|shop|gossip-encryption|metrics|federation)$/, once: "long" },
+  { files: /^interop\/(?:go-client|shop|gossip-encryption|metrics|federation|move-and-undo)$/, once: "long" },
   { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
   // It installs VitePress, and builds the whole site.
   { files: /^console\/docs-site$/, once: "long" },

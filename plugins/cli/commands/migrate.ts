@@ -10,6 +10,7 @@ import {
   verifyArchive,
   rewriteArchiveMeta,
 } from "../../../core/archive/verify.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import { consulPeersInfoPhrase, migrationSnapshotPath, consulStartBlockerFile } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -18,20 +19,21 @@ import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { switchFlag } from "../flags.ts";
-import { checkSettings, configurationFlags, loadServerSettings } from "../migrate/configuration.ts";
+import {
+  configurationFlags,
+  loadServerSettings,
+  requireAcceptedSettings,
+  type ServerSettings,
+} from "../migrate/configuration.ts";
 import { Crc64 } from "../migrate/crc64.ts";
-import { type MigrationOptions, migrateDataDirectory, writeFileAtomically } from "../migrate/directory.ts";
+import { writeFileAtomically } from "../migrate/directory.ts";
+import { lossesOfSecondaries, readFederation } from "../migrate/federation.ts";
 import { listDirectory } from "../migrate/logs.ts";
+import { type MigrationOptions, migrateDataDirectory, savedAt } from "../migrate/move.ts";
 import { SnapshotInventory, report, virtualIpsNote } from "../migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../migrate/save.ts";
-import {
-  fileArgument,
-  ownerOnlyMode,
-  readSnapshotFile,
-  saveVerifiedSnapshot,
-  verifySnapshot,
-  warnOfUnsupportedEntries,
-} from "./snapshot.ts";
+import { undoMove } from "../migrate/undo.ts";
+import { fileArgument, ownerOnlyMode, readSnapshotFile, saveVerifiedSnapshot, warnOfUnsupportedEntries } from "./snapshot.ts";
 
 const check = defineCommand({
   usage: "consul migrate check [options]",
@@ -39,8 +41,9 @@ const check = defineCommand({
 Reads a running cluster of Consul 1.8 to 1.21, and reports what will move to Proconsul, what will not, and what depends on Envoy.
 It fetches a snapshot, and tries the restore in its own memory. It writes no file, and changes nothing in the cluster.
 
-With ACLs it needs a token with acl:write, as every snapshot does. Exits with 0 if everything moves, with 2 if something does
-not, and with 1 if the cluster cannot be read.`,
+For a primary datacenter, it also names what the secondary ones would lose. With ACLs it needs a token with acl:write, agent:read
+and node:read. Exits with 0 if everything moves, with 2 if something does not or was not checked, and with 1 if the cluster
+cannot be read.`,
   examples: [{ purpose: "Check a cluster", line: "consul migrate check -http-addr=10.0.0.1:8500" }],
   flags: clientAndServerFlags,
   async run(call) {
@@ -58,9 +61,9 @@ not, and with 1 if the cluster cannot be read.`,
     );
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
-    const datacenters = await orFail(failed, api.getJson("/v1/catalog/datacenters"));
+    const federation = await orFail(failed, readFederation(api, self, call.flags.datacenter));
     const { dropped = new Map(), virtualIps = 0 } = verified.summary ?? {};
-    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, datacenters });
+    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, federation });
     printLine(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },
@@ -110,14 +113,15 @@ const moveFlags = {
   ...configurationFlags,
   "dry-run": switchFlag("Make all checks and list the steps, but change nothing."),
   force: switchFlag(
-    "Go on although the snapshot is older than this server's log, does not name this server, or cannot be compared with the log. The cluster then begins without the later writes.",
+    "Go on although a check fails, for example because the snapshot is older than this server's log. The cluster then begins without the later writes.",
   ),
 };
 const moveRules = `Run it on every server with the same file, as the user of the agent, before you start any of them. It deletes nothing, and
-can be repeated after an interruption.`;
+can be repeated after an interruption. A server that was down can follow later. With the server's configuration it also checks
+the settings; with only -data-dir it says which checks it has not made. "consul migrate undo" gives up the move.`;
 
 const moveIn = defineCommand({
-  usage: "consul migrate in -data-dir=DIR [options] FILE",
+  usage: "consul migrate in -config-dir=DIR [options] FILE",
   description: `
 Prepares the data directory of a stopped server of Consul, so that Proconsul starts on it with the state of the snapshot in FILE.
 It checks that Proconsul can restore the snapshot, and that Consul's log has no later write. Then it renames the folder raft to
@@ -125,21 +129,24 @@ raft.consul, and puts a new one in its place. The agent needs no further flag.
 
 ${moveRules}`,
   examples: [
-    { purpose: "Check a server", line: "consul migrate in -dry-run -data-dir=/var/lib/consul moving.snap" },
-    { purpose: "Prepare it", line: "consul migrate in -data-dir=/var/lib/consul moving.snap" },
+    { purpose: "Check a server", line: "consul migrate in -dry-run -config-dir=/etc/consul.d moving.snap" },
+    { purpose: "Prepare it", line: "consul migrate in -config-dir=/etc/consul.d moving.snap" },
   ],
   flags: { ...moveFlags, partial: switchFlag("Leave behind what Proconsul does not keep, instead of refusing the snapshot.") },
   async run(call) {
     const { context, flags } = call;
     const { host, crypto, compression } = context;
+    const settings = await loadServerSettings(call);
+    const inventory = new SnapshotInventory();
     const content = await readSnapshotFile(context, fileArgument(call.args));
     const archive = openArchive(content, compression);
     const verified = await orFail("Error verifying snapshot", verifyArchive(crypto, archive));
+    warnOfSecondaries(context, settings, verified.summary?.dropped ?? new Map());
     await orFail(
       "Error verifying snapshot",
       (async () => {
         requireRestorable(verified, flags.partial, "-partial");
-        await dryRunRestore(crypto, archive, verified);
+        await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row));
       })(),
     );
     const { meta, summary } = verified;
@@ -154,12 +161,12 @@ ${moveRules}`,
       await put(migrationSnapshotPath, content);
       await put(consulStartBlockerFile.name, utf8(consulStartBlockerFile.text));
     };
-    return move(call, { to: "Proconsul", snapshot: { content, meta }, fill });
+    return move(call, { to: "Proconsul", settings, snapshot: { content, meta, inventory }, fill });
   },
 });
 
 const back = defineCommand({
-  usage: "consul migrate back -data-dir=DIR [options] FILE",
+  usage: "consul migrate back -config-dir=DIR [options] FILE",
   description: `
 Prepares the data directory of a stopped server of Proconsul, so that Consul starts on it with the state of the snapshot in FILE.
 It checks that Proconsul's log has no later write. Then it renames the folder raft to raft.proconsul, and puts a new one in its
@@ -168,42 +175,75 @@ place. Unlike "consul snapshot restore", this leaves no moment in which Consul a
 Start one server of Consul first, and the others when it has rejoined the client agents. Otherwise these may lose their sessions.
 
 ${moveRules}`,
-  examples: [{ purpose: "Go back to Consul", line: "consul migrate back -data-dir=/var/lib/consul back.snap" }],
+  examples: [{ purpose: "Go back to Consul", line: "consul migrate back -config-dir=/etc/consul.d back.snap" }],
   flags: moveFlags,
   async run(call) {
     const { context } = call;
     const content = await readSnapshotFile(context, fileArgument(call.args));
-    const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
+    const archive = openArchive(content, context.compression);
+    const verified = await orFail("Error verifying snapshot", verifyArchive(context.crypto, archive));
     const { meta } = verified;
     if (meta.release === undefined)
       throw new CommandError("This snapshot was saved by Consul. It lacks what was written since. Save a new one");
-    warnOfUnsupportedEntries(context, verified);
+    const settings = await loadServerSettings(call);
+    const inventory = new SnapshotInventory();
+    const restored = dryRunRestore(context.crypto, archive, verified, (row) => inventory.add(row));
+    warnOfUnsupportedEntries(context, { meta, unsupportedEntries: await orFail("Error verifying snapshot", restored) });
     const fill = (folder: string) => writeForConsul(context, folder, content, meta);
-    const code = await move(call, { to: "Consul", snapshot: { content, meta }, fill });
-    const joinCodes = `${call.flags["data-dir"]}/join-codes`;
+    const code = await move(call, { to: "Consul", settings, snapshot: { content, meta, inventory }, fill });
+    const joinCodes = `${settings.dataDir}/join-codes`;
     if ((await listDirectory(context.host, joinCodes)).length > 0)
       printError(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
     return code;
   },
 });
 
-export const commands = { check, save, in: moveIn, back };
+const undo = defineCommand({
+  usage: "consul migrate undo -config-dir=DIR [options]",
+  description: `
+Gives up the last "consul migrate in" or "consul migrate back" of a stopped server, also an interrupted one, and puts the earlier
+log back in place. It refuses if the new log has a write of a user. It deletes nothing, and can be repeated.
+
+Stop all servers, and run it with -dry-run on each before you change any: a server that lags behind does not know all writes.`,
+  examples: [{ purpose: "Give up a move", line: "consul migrate undo -config-dir=/etc/consul.d" }],
+  flags: { ...moveFlags, force: switchFlag("Go on although a check fails. The writes since the move are then lost.") },
+  async run(call) {
+    const { context, flags } = call;
+    refuseArguments(call.args);
+    const settings = await loadServerSettings(call);
+    printLine(context, await undoMove(context, { settings, isDryRun: flags["dry-run"], isForced: flags.force }));
+    return 0;
+  },
+});
+
+export const commands = { check, save, in: moveIn, back, undo };
+
+function warnOfSecondaries(context: CliContext, { config }: ServerSettings, dropped: ReadonlyMap<string, number>): void {
+  const losses = lossesOfSecondaries(dropped);
+  if (losses.length === 0 || (config !== undefined && !isPrimaryDatacenter(config))) return;
+  const role =
+    config === undefined
+      ? "Not checked: whether this is the primary datacenter. If so,"
+      : "Warning: this is the primary datacenter, so";
+  printError(context, [`${role} all secondary datacenters lose these with -partial:`, ...losses].join("\n  "));
+}
 
 async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> = {}): Promise<Bytes> {
   const request = api.request({ method: "GET", path: "/v1/snapshot", query, responseBytesMax: archiveBytesMax });
   return (await orFail("Error fetching a snapshot, which needs acl:write if ACLs are on", request)).body;
 }
 
-async function move(call: Call<typeof moveFlags>, what: Pick<MigrationOptions, "to" | "snapshot" | "fill">): Promise<number> {
+async function move(
+  call: Call<typeof moveFlags>,
+  what: Pick<MigrationOptions, "to" | "settings" | "snapshot" | "fill">,
+): Promise<number> {
   const { context, flags } = call;
   const { "dry-run": isDryRun, force: isForced } = flags;
-  const settings = await loadServerSettings(call);
-  const { dataDir } = settings;
-  const refusal = checkSettings(context, settings, what.to);
-  if (refusal !== undefined) throw new CommandError(refusal);
-  const isNew = await migrateDataDirectory(context, { ...what, dataDir, isDryRun, isForced });
-  const { id, index, servers } = what.snapshot.meta;
-  const saved = new Date(Number(id.split("-")[2])).toUTCString();
+  const { dataDir } = what.settings;
+  requireAcceptedSettings(context, what.settings, what.to);
+  const isNew = await migrateDataDirectory(context, { ...what, isDryRun, isForced });
+  const { index, servers } = what.snapshot.meta;
+  const saved = new Date(savedAt(what.snapshot.meta)).toUTCString();
   const outcome = !isNew ? "Had already prepared" : isDryRun ? "Changed nothing. Would prepare" : "Prepared";
   printLine(context, `${outcome} ${dataDir} for ${what.to}, with the state of ${saved} (index ${index}) and these servers:`);
   for (const server of servers) printLine(context, `  ${server.id}  ${server.address}`);

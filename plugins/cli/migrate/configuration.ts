@@ -55,25 +55,23 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   return { dataDir: config.dataDir, config, keys, ...(hasAddress() && { address }) };
 }
 
-/** Returns why `program` would not start with the configuration. Prints what else may matter. */
-export function checkSettings(
-  context: CliContext,
-  { config, keys }: ServerSettings,
-  program: ConsulOrProconsul,
-): string | undefined {
+/** Throws if `program` would not start with the configuration. Prints what else may matter. */
+export function requireAcceptedSettings(context: CliContext, { config, keys }: ServerSettings, program: ConsulOrProconsul): void {
   if (config === undefined) {
     printError(context, `Not checked: whether ${program} accepts the server's settings. Give -config-dir for that`);
-    return undefined;
+    return;
   }
   if (program === "Proconsul") {
     // A moved server takes its voters from the snapshot, so the settings for bootstrap are idle.
     for (const warning of config.warnings) if (!warning.startsWith("bootstrap")) printError(context, `Note: ${warning}`);
-    return undefined;
+    return;
   }
   const newer = keys.filter((key) => keysAfterConsul18.has(key));
   if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
   const refused = keys.filter((key) => keysUnknownToConsul.has(key) || key in config.sections);
   if (config.plugins.length > 0) refused.push("plugins");
-  if (refused.length === 0) return undefined;
-  return `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration`;
+  if (refused.length > 0)
+    throw new CommandError(
+      `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration`,
+    );
 }

@@ -6,7 +6,7 @@
  * and each counts as such, unless the snapshot has the last leader's commit index (save.ts).
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { type Disk, readLogEntries, listDirectory, type ConsulOrProconsul } from "./logs.ts";
+import { type Disk, readLogEntries, findNewestSnapshot, type ConsulOrProconsul } from "./logs.ts";
 
 /** Returns what `folder` has beyond the snapshot, as a phrase, or undefined if nothing. */
 export async function findWriteAfterSnapshot(
@@ -17,16 +17,15 @@ export async function findWriteAfterSnapshot(
 ): Promise<string | undefined> {
   // Proconsul's log has indexes of its own. Consul's continues with those of the state.
   const after = program === "Consul" ? meta.index : (meta.logIndex ?? 0);
-  for (const name of await listDirectory(disk.host, `${folder}/snapshots`)) {
-    // Both programs name a snapshot "TERM-INDEX-TIME".
-    if (Number(/^\d+-(\d+)-\d+/.exec(name)?.[1]) > after) return `a later snapshot, ${name}`;
-  }
+  const snapshot = await findNewestSnapshot(disk, folder);
+  if (snapshot !== undefined && snapshot.index > after) return `a later snapshot, ${snapshot.name}`;
   const savedBy: ConsulOrProconsul = meta.release === undefined ? "Consul" : "Proconsul";
   const lastCommit = savedBy === program ? meta.lastCommit : undefined;
   const servers = new Set(meta.servers.map(({ id }) => id));
   let first: number | undefined;
-  for await (const { index, term, isWrite } of readLogEntries(disk, program, { folder, after, servers })) {
-    if (isWrite) first ??= index;
+  for await (const { index, term, effect } of readLogEntries(disk, program, { folder, after })) {
+    // A server repeats the registrations of its own node when it starts.
+    if (effect.kind !== "none" && !(effect.kind === "register" && servers.has(effect.id))) first ??= index;
     if (first === undefined) continue;
     // The leader of a later term commits all entries that it finds in its log.
     if (lastCommit === undefined || first <= lastCommit.index || term > lastCommit.term)

@@ -1,11 +1,13 @@
-/** Reads the end of a stopped server's Raft log, which is Consul's or Proconsul's. */
-import type { Command } from "../../../core/catalog/model/commands.ts";
+/** Reads a stopped server's Raft log, which is Consul's or Proconsul's. */
+import { parseMeta } from "../../../core/archive/format.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, Malformed } from "../../../core/codec/msgpack.ts";
+import { decode } from "../../../core/codec/msgpack.ts";
+import type { RaftServer } from "../../../core/raft/messages.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
 import type { CliContext, DataDirectoryAccess } from "../context.ts";
 import { readBucket, dataViewOf } from "./bolt.ts";
+import { consulEffect, type Effect, proconsulEffect } from "./effects.ts";
 
 export type ConsulOrProconsul = "Consul" | "Proconsul";
 
@@ -18,21 +20,21 @@ export interface LogQuery {
   /** The folder `raft`, under whichever name. */
   readonly folder: string;
   readonly after: LogIndex;
-  /** The node IDs of the servers. */
-  readonly servers: ReadonlySet<string>;
 }
 
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
-  /**
-   * False if nothing is lost with the entry. That includes what agents send again by themselves:
-   * coordinates, and the registrations of a server's own node, which it repeats when it starts.
-   */
-  readonly isWrite: boolean;
+  readonly effect: Effect;
 }
 
-const bookkeeping: ReadonlySet<string> = new Set<Command["kind"]>(["coordinates", "tombstonesReap"]);
+/** The cluster that a log belongs to. */
+export interface LogIdentity {
+  /** The last Raft configuration. Empty if there is none. */
+  readonly servers: readonly RaftServer[];
+  /** Undefined if the log has no registration of a server. */
+  readonly datacenter: string | undefined;
+}
 
 /** Consul's two stores. It prefers the first, and locks the file while it runs. */
 export const consulLogStoreFiles = ["raft.db", "wal/wal-meta.db"] as const;
@@ -51,17 +53,58 @@ export async function listDirectory(host: Disk["host"], folder: string): Promise
 
 /** Yields the entries after an index, in order. Throws if the log is corrupt. */
 export async function* readLogEntries(disk: Disk, program: ConsulOrProconsul, query: LogQuery): AsyncGenerator<Entry> {
-  const { folder, after, servers } = query;
+  const { folder, after } = query;
   if (program === "Proconsul") {
-    for (const { index, term, isNoop, command } of await disk.files.readLog(`${folder}/wal`, after)) {
-      const isRepeated = command?.kind === "register" ? servers.has(command.id) : bookkeeping.has(command?.kind ?? "");
-      yield { index, term, isWrite: !isNoop && !isRepeated };
+    for (const { index, term, isNoop, command, servers } of await disk.files.readLog(`${folder}/wal`, after)) {
+      if (servers !== undefined) yield { index, term, effect: { kind: "configuration", servers } };
+      else yield { index, term, effect: command === undefined ? { kind: isNoop ? "none" : "write" } : proconsulEffect(command) };
     }
     return;
   }
   const isBolt = (await disk.host.stat(`${folder}/raft.db`))?.kind === "file";
-  for await (const { index, term, type, data } of (isBolt ? boltEntries : walEntries)(disk, query))
-    yield { index, term, isWrite: type === consulCommand && isConsulWrite(data, servers) };
+  for await (const { index, term, type, data } of (isBolt ? boltEntries : walEntries)(disk, query)) {
+    if (type === consulConfiguration)
+      yield { index, term, effect: { kind: "configuration", servers: decodeConsulServers(data) } };
+    else yield { index, term, effect: type === consulCommand ? consulEffect(data) : { kind: "none" } };
+  }
+}
+
+/** Throws if the log is corrupt. */
+export async function readLogIdentity(disk: Disk, program: ConsulOrProconsul, folder: string): Promise<LogIdentity> {
+  const snapshot = await findNewestSnapshot(disk, folder);
+  let servers = snapshot === undefined ? [] : await readSnapshotServers(disk, program, `${folder}/snapshots/${snapshot.name}`);
+  let datacenter: string | undefined;
+  for await (const { effect } of readLogEntries(disk, program, { folder, after: snapshot?.index ?? 0 })) {
+    if (effect.kind === "configuration") servers = effect.servers;
+    if (effect.kind === "register" && servers.some(({ id }) => id === effect.id)) datacenter = effect.datacenter || datacenter;
+  }
+  return { servers, datacenter };
+}
+
+/** Both programs name a snapshot "TERM-INDEX-TIME". An unfinished one has a further suffix. */
+export async function findNewestSnapshot(
+  { host }: Disk,
+  folder: string,
+): Promise<{ readonly name: string; readonly index: LogIndex } | undefined> {
+  const names = (await listDirectory(host, `${folder}/snapshots`)).filter((name) => /^\d+-\d+-\d+(\.snap)?$/.test(name));
+  return names.map((name) => ({ name, index: Number(name.split("-")[1]) })).sort((left, right) => right.index - left.index)[0];
+}
+
+async function readSnapshotServers(
+  { host, files }: Disk,
+  program: ConsulOrProconsul,
+  path: string,
+): Promise<readonly RaftServer[]> {
+  return program === "Consul" ? parseMeta(await host.readFile(`${path}/meta.json`)).servers : files.readSnapshotServers(path);
+}
+
+function decodeConsulServers(data: Bytes): readonly RaftServer[] {
+  const servers = new Fields(decode(data)).list("Servers").map((server) => new Fields(server));
+  return servers.map((server) => ({
+    id: server.text("ID"),
+    address: server.text("Address"),
+    voter: server.unsigned("Suffrage") === 0,
+  }));
 }
 
 /** `raft.Log` of hashicorp/raft. */
@@ -73,29 +116,7 @@ interface ConsulEntry {
 }
 
 const consulCommand = 0;
-/** The type of the command that registers a node, with its services and checks. */
-const consulRegister = 0;
-/**
- * Commands that change nothing that moves, or that are repeated: reaping tombstones, coordinates,
- * the index of leaf certificates, federation states, system metadata, and the checkpoints by which
- * servers compare their logs.
- */
-const consulBookkeeping: ReadonlySet<number> = new Set([5, 6, 21, 30, 31, 41]);
-/** A flag in the type of a command, which lets earlier versions skip it. */
-const ignorable = 128;
-
-/** A command is a type byte and a msgpack value. A chunk of a large command is neither. */
-function isConsulWrite(command: Bytes, servers: ReadonlySet<string>): boolean {
-  const type = (command[0] ?? 0) & ~ignorable;
-  if (type !== consulRegister && !consulBookkeeping.has(type)) return true;
-  try {
-    const value = decode(command.subarray(1));
-    return type === consulRegister && !servers.has(new Fields(value).text("ID"));
-  } catch (error) {
-    if (error instanceof Malformed) return true;
-    throw error;
-  }
-}
+const consulConfiguration = 5;
 
 /** The bucket `logs` maps an index, big-endian, to the entry in msgpack. */
 async function* boltEntries({ files }: Disk, { folder, after }: LogQuery): AsyncGenerator<ConsulEntry> {

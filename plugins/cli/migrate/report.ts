@@ -1,7 +1,9 @@
 /** The report of `consul migrate check`. */
-import type { NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
+import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { fieldsOf } from "../api/fields.ts";
+import { type Federation, lossesOfSecondaries } from "./federation.ts";
 
 const tableNames: Readonly<Record<string, string>> = {
   nodes: "nodes",
@@ -29,11 +31,17 @@ export class SnapshotInventory {
   readonly proxyNodes = new Map<string, Set<string>>();
   /** Nodes that consul-dataplane registers, which have no agent. */
   readonly agentlessNodes = new Set<string>();
+  /** The nodes that have an agent. */
+  readonly agents = new Set<string>();
+  /** The datacenter of each node, by its ID. */
+  readonly datacenters = new Map<string, string>();
 
   add([table, row]: readonly [string, unknown]): void {
     this.counts.set(table, (this.counts.get(table) ?? 0) + 1);
     if (table === "nodes" && (row as NodeRecord).meta?.["synthetic-node"] === "true")
       this.agentlessNodes.add((row as NodeRecord).node);
+    if (table === "nodes") this.datacenters.set((row as NodeRecord).id, (row as NodeRecord).datacenter);
+    if (table === "checks" && (row as CheckRecord).checkId === serfHealth) this.agents.add((row as CheckRecord).node);
     if (table !== "services") return;
     const { kind, node } = row as ServiceRecord;
     if (kind !== "") this.proxyNodes.set(kind, (this.proxyNodes.get(kind) ?? new Set<string>()).add(node));
@@ -46,14 +54,15 @@ interface Findings {
   readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */
   readonly restoreError: string | undefined;
-  /** The answers of /v1/agent/self, /v1/agent/members and /v1/catalog/datacenters. */
+  /** The answers of /v1/agent/self and /v1/agent/members. */
   readonly self: ExactJson;
   readonly members: ExactJson;
-  readonly datacenters: ExactJson;
+  readonly federation: Federation;
 }
 
 export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
-  const { inventory, dropped, restoreError } = findings;
+  const { inventory, dropped, restoreError, federation } = findings;
+  const notChecked = [...federation.notChecked, ...unseenAgents(findings)];
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
     return count === undefined || restoreError !== undefined ? [] : [`${name}: ${count}`];
@@ -68,19 +77,26 @@ export function report(findings: Findings): { readonly lines: readonly string[];
     restoreError !== undefined
       ? "This cluster cannot move until that is changed."
       : dropped.size > 0
-        ? "The servers refuse this snapshot, unless you start them with -restore-partial."
+        ? '"consul migrate in" refuses this snapshot without -partial, and "consul agent -restore" without -restore-partial.'
         : unsupported.length > 0
           ? "The data moves, but not everything will work."
-          : "Everything moves.";
+          : notChecked.length > 0
+            ? "The data moves, but not all checks were made."
+            : "Everything moves.";
   const advice = "Where these are Envoy and not the built-in proxy, keep Consul's client agent. The servers can move.";
   const lines = [
+    ...section("Datacenter", describeFederation(federation)),
     ...section("Agents", agentVersions(findings)),
     ...section("Will move", moving),
     ...section("Will not move", [...staying, ...unsupported]),
     ...section("Depends on Envoy", envoy.length === 0 ? [] : [...envoy, advice]),
+    ...(federation.role === "secondary" || federation.others.length === 0
+      ? []
+      : section("Secondary datacenters will lose", lossesOfSecondaries(dropped))),
+    ...(notChecked.length === 0 ? [] : section("Not checked", notChecked)),
     verdict,
   ];
-  return { lines, movesWhole: staying.length + unsupported.length === 0 };
+  return { lines, movesWhole: staying.length + unsupported.length + notChecked.length === 0 };
 }
 
 function unsupportedFeatures({ inventory, self, virtualIps }: Findings): readonly string[] {
@@ -101,7 +117,7 @@ export function virtualIpsNote(count: number): string {
   return `virtual IPs: ${count}. Names such as SERVICE.virtual.consul will no longer resolve`;
 }
 
-function agentVersions({ members, datacenters }: Findings): readonly string[] {
+function agentVersions({ members }: Findings): readonly string[] {
   const counts = new Map<string, number>();
   for (const member of Array.isArray(members) ? members : []) {
     const { role, build, dc, proconsul } = fieldsOf(fieldsOf(member)["Tags"]);
@@ -109,9 +125,24 @@ function agentVersions({ members, datacenters }: Findings): readonly string[] {
     const name = `${role === "consul" ? "servers" : "clients"} of ${program} in ${String(dc)}`;
     counts.set(name, (counts.get(name) ?? 0) + 1);
   }
-  const names = Array.isArray(datacenters) ? datacenters.map(String) : [];
-  const federation = `The datacenters ${someOf(names)} move one at a time. Check each at one of its own agents.`;
-  return [...[...counts].map(([name, count]) => `${name}: ${count}`).sort(), ...(names.length > 1 ? [federation] : [])];
+  const settings = 'Their configuration files are not checked here: "consul validate" and "consul migrate in -dry-run" do that.';
+  return [...[...counts].map(([name, count]) => `${name}: ${count}`).sort(), settings];
+}
+
+/** Without node:read, the list of members is shorter, and no error says so. */
+function unseenAgents({ members, inventory }: Findings): readonly string[] {
+  const seen = new Set((Array.isArray(members) ? members : []).map((member) => fieldsOf(member)["Name"]));
+  const unseen = [...inventory.agents].filter((name) => !seen.has(name));
+  return unseen.length === 0 ? [] : [`the versions of ${someOf(unseen)}: ask an agent of their datacenter, with node:read`];
+}
+
+function describeFederation({ name, primary, role, others }: Federation): readonly string[] {
+  const roles = { primary: "is the primary", secondary: `is a secondary of ${primary}`, unknown: "may be the primary" };
+  const rest =
+    others.length === 0
+      ? "It knows no other datacenter."
+      : `The others are ${others.join(", ")}. Check each at one of its own servers.`;
+  return [`${name} ${roles[role]}. ${rest}`];
 }
 
 function section(title: string, items: readonly string[]): readonly string[] {

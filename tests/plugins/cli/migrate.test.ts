@@ -1,5 +1,5 @@
-/** `consul migrate in` and `back` on real directories. tests/interop uses a live Consul. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+/** `consul migrate` on real directories. tests/interop uses a live Consul. */
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createDataDirInspector } from "../../../adapters/compose/data-files.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
@@ -7,6 +7,9 @@ import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { rewriteArchiveMeta } from "../../../core/archive/verify.ts";
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import { encodeConfiguration } from "../../../core/raft/membership.ts";
+import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
 import { encode, type Encodable } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
@@ -56,8 +59,15 @@ function contentOf(path: string): Record<string, string> {
 }
 
 function directory(files: Readonly<Record<string, string | Bytes>>): string {
-  const path = join(folder, `data-${++made}`);
-  for (const [name, content] of Object.entries({ "node-id": nodeId, "server_metadata.json": '{"last_seen_unix":1}', ...files })) {
+  return withFiles(join(folder, `data-${++made}`), {
+    "node-id": nodeId,
+    "server_metadata.json": '{"last_seen_unix":1}',
+    ...files,
+  });
+}
+
+function withFiles(path: string, files: Readonly<Record<string, string | Bytes>>): string {
+  for (const [name, content] of Object.entries(files)) {
     mkdirSync(join(path, name, ".."), { recursive: true });
     writeFileSync(join(path, name), content);
   }
@@ -92,17 +102,24 @@ const ofConsul = (later: readonly Entry[] = [], files: Record<string, string | B
 
 /** A server of Proconsul whose log has three writes. */
 async function ofProconsul(): Promise<string> {
-  const dataDirectory = directory({});
+  return withProconsulLog(directory({}), [userCommand, userCommand, userCommand]);
+}
+
+const userCommand: Command = { kind: "kvHistorySet", prefix: "a", isEnabled: true };
+
+async function withProconsulLog(dataDirectory: string, commands: readonly Command[]): Promise<string> {
   const storage = await openStorage({ ...runtime, dataDirectory });
   await storage.raft.load();
-  const data = encodeCommand({ kind: "kvHistorySet", prefix: "a", isEnabled: true });
   await storage.raft.write({
     hardState: { term: 2, votedFor: undefined },
-    entries: [1, 2, 3].map((index) => ({ index, term: 2, type: 0, data })),
+    entries: commands.map((each, at) => ({ index: at + 1, term: 2, type: 0, data: encodeCommand(each) })),
   });
   await storage.close();
   return dataDirectory;
 }
+
+const voters = (...ids: string[]): Entry => [2, 5, encode({ Servers: ids.map((ID) => ({ ID, Address: "a:1" })) })];
+const undo = (dataDir: string, conditions?: Conditions) => consul(["migrate", "undo", `-data-dir=${dataDir}`], conditions);
 
 const lastCommit = { term: 2, index: 25 };
 const outdated = /is not the cluster's last state/;
@@ -114,6 +131,7 @@ describe("consul migrate in", () => {
     ["later coordinates, checkpoints and elections", true, [command(134, []), command(169, null), noop(3)]],
     ["a later registration of a server's own node", true, [command(0, { ID: nodeId })]],
     ["a later registration of another node", false, [command(0, { Node: "db" })]],
+    ["a later change of the voters", false, [voters(nodeId, "new")]],
     ["writes that the last leader never committed", true, [write, write], { lastCommit }],
     ["a write that the last leader committed after the snapshot", false, [write], { lastCommit: { term: 2, index: 26 } }],
     ["a write that a later leader may have committed", false, [write, noop(3)], { lastCommit }],
@@ -187,6 +205,124 @@ describe("consul migrate in", () => {
   });
 });
 
+describe("the checks of a server's identity and settings", () => {
+  it("`consul migrate in` compares the servers in the log with the snapshot if there is no file node-id", async () => {
+    for (const [entry, code, expected] of [
+      [voters("other"), 1, /is of another cluster/],
+      [write, 1, /Cannot tell which cluster/],
+      [voters(nodeId), 0, /Not checked: this server's node ID/],
+    ] as const) {
+      const dataDir = ofConsul([], { ...segment(24, 0, [entry]), "serf/local.snapshot": "" });
+      rmSync(join(dataDir, "node-id"));
+      const dataFiles = async () => ({ ...createDataDirInspector(runtime), isLocked: async () => false });
+      const result = await consul(["migrate", "in", `-data-dir=${dataDir}`, plain], { context: { dataFiles } });
+      assert.match(result.output, expected);
+      assert.equal(result.code, code);
+    }
+  });
+
+  it("`consul migrate back` finds the servers of a compacted log in its snapshot", async () => {
+    const configuration = encodeConfiguration({ servers: [{ id: "other", address: "b:1", voter: true }] });
+    const head = encodeHead({ index: 3, term: 2, configuration, configurationIndex: 1 });
+    const content = concat([snapshotMagic, new FrameHeaderEncoder().header(head), head]);
+    const dataDir = withFiles(await ofProconsul(), { "raft/snapshots/2-3-1.snap": content });
+    assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }))).output, /another cluster.* b:1/);
+  });
+
+  it("`consul migrate in` rejects a configuration that contradicts the snapshot, or that the agent refuses", async () => {
+    for (const [setting, expected] of [
+      ['datacenter = "other"', /the configuration is of other/],
+      ['bind_addr = "127.0.0.2"', /at 127\.9\.0\.1:8300, and the configuration at 127\.0\.0\.2:8300/],
+      ['node_id = "aaaaaaaa-1111-2222-3333-444444444444"', /not among the servers/],
+      ["read_replica = true", /is a voter in the snapshot/],
+      ["server = false", /of a client agent/],
+      ["auto_config { enabled = true }", /Proconsul refuses this configuration.*auto_config/s],
+    ] as const) {
+      const { code, output } = await migrate("in", ofConsul(), plain, `-hcl=${setting}`);
+      assert.match(output, expected);
+      assert.equal(code, 1);
+    }
+  });
+
+  it("`consul migrate in` names the checks that it cannot make without a configuration", async () => {
+    const dataDir = ofConsul([], segment(24, 0, [voters(nodeId)]));
+    assert.match(
+      (await migrate("in", dataDir, plain, "-dry-run")).output,
+      /Not checked: .*settings.*\nNot checked: .*datacenter.*\nNot checked: .*address/,
+    );
+    withFiles(dataDir, { "etc/a.json": JSON.stringify({ data_dir: dataDir, bind_addr: "127.9.0.1", bootstrap_expect: 3 }) });
+    assert.match((await consul(["migrate", "in", `-config-dir=${dataDir}/etc`, plain])).output, /^Checked .*\nPrepared/s);
+  });
+
+  it("`consul migrate back` names the settings that Consul refuses", async () => {
+    const settings = '-hcl=acl { issue_agent_tokens = false }  kv_history { prefixes = [{ prefix = "a", max_versions = 1 }] }';
+    const { output } = await migrate("back", await ofProconsul(), await snapshot({ release: "1", logIndex: 3 }), settings);
+    assert.match(output, /Consul does not start with .*: acl\.issue_agent_tokens, kv_history\.prefixes\. /);
+  });
+
+  it("`consul migrate in -dry-run` fails on a full disk", async () => {
+    const dataFiles = async () => ({ ...createDataDirInspector(runtime), freeBytes: async () => 0 });
+    const { output } = await consul(["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain], { context: { dataFiles } });
+    assert.match(output, /0 MiB of free space.*Nothing was changed/);
+  });
+
+  it("`consul migrate back` replaces a log of Consul only if it is older than the snapshot", async () => {
+    const savedAt = (time: number) => snapshot({ release: "1", id: `2-25-${time}` });
+    assert.match((await migrate("back", ofConsul(), await savedAt(1))).output, /holds a log of Consul already/);
+    assert.equal((await migrate("back", ofConsul(), await savedAt(Date.now() + 3_600_000))).code, 0);
+  });
+});
+
+describe("consul migrate undo", () => {
+  const intentions = command(22, concat([encode("service-intentions"), encode({})]));
+  const node = { Node: "new", ID: "1" };
+  const cases: readonly (readonly [name: string, isAccepted: boolean, entries: readonly Entry[], first?: number])[] = [
+    ["an election and a signed certificate", true, [noop(2), command(13, { Op: "increment-provider-serial" })]],
+    ["a key", false, [write]],
+    ["a rotation of the CA", false, [command(13, { Op: "set-roots-config" })]],
+    ["converted intentions", true, [intentions, command(12, { Op: "delete-all" })]],
+    ["an intention", false, [command(12, { Op: "delete-all" }), intentions]],
+    ["a new agent", true, [command(0, node), command(0, { ...node, Check: { CheckID: "serfHealth" } })]],
+    ["a node without an agent", false, [command(0, node)]],
+    ["the removal of a node without an agent", false, [command(1, node)]],
+    ["one more voter", true, [voters(nodeId, "b")]],
+    ["a majority of new voters", false, [voters(nodeId, "b", "c")]],
+    ["lost its first entries", false, [noop(2)], 30],
+  ];
+  for (const [name, isAccepted, entries, first = 26] of cases)
+    it(`consul migrate undo ${isAccepted ? "gives up" : "keeps"} a log of Consul that has ${name}`, async () => {
+      const dataDir = await ofProconsul();
+      await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
+      const { code, output } = await undo(withFiles(dataDir, { "raft/wal/wal-meta.db": "", ...segment(first, 0, entries) }));
+      assert.deepEqual([code, /could lose acknowledged/.test(output)], isAccepted ? [0, false] : [1, true], output);
+    });
+
+  it("`consul migrate undo` tells Proconsul's first restore from a user's restore and other writes", async () => {
+    const restore = { kind: "restoreEnd", id: "a", length: 1 } as const;
+    for (const [last, code] of [
+      [{ ...restore, onlyIfNew: true }, 0],
+      [restore, 1],
+      [userCommand, 1],
+    ] as const) {
+      const dataDir = ofConsul();
+      await migrate("in", dataDir, plain);
+      assert.equal((await undo(await withProconsulLog(dataDir, [{ kind: "barrier" }, last]))).code, code);
+    }
+  });
+
+  it("`consul migrate undo` gives up only the last of several moves, however often it runs", async () => {
+    const dataDir = withFiles(await ofProconsul(), { "raft.consul/raft.db": "of an earlier move" });
+    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
+    withFiles(dataDir, { "raft/wal/wal-meta.db": "", ...segment(26, 0, [noop(2)]) });
+    const newest = contentOf(join(dataDir, "raft"));
+    await migrate("in", dataDir, plain);
+    assert.deepEqual(contentOf(join(dataDir, "raft.consul")), newest);
+    assert.match((await undo(dataDir)).output, /Returned .* to Consul/);
+    assert.match((await undo(dataDir)).output, /Had already returned .* to Consul/);
+    assert.deepEqual(contentOf(join(dataDir, "raft")), newest);
+  });
+});
+
 describe("consul migrate back", () => {
   it("`consul migrate back` compares the log with the snapshot's log index, which is lower after a restore", async () => {
     const dataDir = await ofProconsul();
@@ -231,6 +367,19 @@ for (const [verb, prepare, keptAs] of [
       for (const [name, content] of Object.entries(before))
         assert.equal(after[name.replace(/^raft/, keptAs).replace(/^server_metadata.json/, "$&.consul")], content, name);
       assert.equal(after["server_metadata.json"], undefined);
+    });
+
+    it(`consul migrate undo restores the log after any step of migrate ${verb}, also if it is interrupted itself`, async () => {
+      const [dataDir = "", file = ""] = await prepare();
+      const log = contentOf(join(dataDir, "raft"));
+      const fileCount = () => readdirSync(dataDir, { recursive: true }).length;
+      for (let changesMax = 0, isComplete = false; !isComplete; changesMax++) {
+        isComplete = (await consul(["migrate", verb, `-data-dir=${dataDir}`, file], { changesMax })).code === 0;
+        const before = fileCount();
+        for (let runs = 1; (await undo(dataDir, { changesMax: 1 })).code !== 0; runs++) assert.ok(runs < 3);
+        assert.deepEqual([contentOf(join(dataDir, "raft")), fileCount()], [log, before]);
+        assert.ok(changesMax < 30);
+      }
     });
 
     it(`consul migrate ${verb} gives the same result when rerun after an interruption at any step`, async () => {
@@ -286,6 +435,36 @@ describe("consul migrate save", () => {
 });
 
 describe("consul migrate check", () => {
+  async function check(file: string, config: object, leaderStatus = 200) {
+    const answers = {
+      self: { DebugConfig: { Datacenter: "dc1", PrimaryDatacenter: "dc1", ServerMode: true, ...config } },
+      datacenters: ["dc1", "dc2"],
+      members: [],
+      leader: "a:1",
+    };
+    const request = async ({ url }: { url: string }) => {
+      const [name, answer] = Object.entries(answers).find(([each]) => url.includes(each)) ?? [];
+      const body = answer === undefined ? readFileSync(file) : Buffer.from(JSON.stringify(answer));
+      return { status: name === "leader" ? leaderStatus : 200, headers: {}, body };
+    };
+    return consul(["migrate", "check"], { context: { httpClient: { request } } });
+  }
+
+  it("`consul migrate check` and `in -partial` name what secondaries lose, unless they run in a secondary", async () => {
+    const file = recorded("all-kinds");
+    const loss = /econdary datacenters (will )?lose.*:\n {2}config entries of the kind/;
+    assert.match((await check(file, {})).output, loss);
+    assert.doesNotMatch((await check(file, { PrimaryDatacenter: "dc2" })).output, loss);
+    assert.match((await migrate("in", ofConsul(), file, "-partial")).output, loss);
+    assert.doesNotMatch((await migrate("in", ofConsul(), file, "-partial", '-hcl=primary_datacenter = "dc2"')).output, loss);
+  });
+
+  it("`consul migrate check` reports an unknown role, an unreachable datacenter and hidden members as not checked", async () => {
+    const { code, output } = await check(plain, { ServerMode: false }, 500);
+    assert.match(output, /Not checked:\n {2}whether this is the primary.*dc2, which cannot be reached.*with node:read/s);
+    assert.equal(code, 2);
+  });
+
   it("`consul migrate check` reports virtual IPs and exits with 2, even without a transparent proxy", async () => {
     const bodyOf = (url: string): Bytes => (url.endsWith("/snapshot") ? readFileSync(recorded("usual")) : Buffer.from("[]"));
     const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };

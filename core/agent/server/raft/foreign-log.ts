@@ -24,7 +24,7 @@ export async function isFirstStart(files: Pick<FileStore, "get" | "list">, isRes
   const [moved] = isRestoring ? [] : (await files.list("raft.")).flatMap((name) => movedLog.exec(name) ?? []);
   if (moved !== undefined)
     throw dataDirError(
-      `has an earlier log in ${moved}, but this server would begin without data. Finish the command consul migrate, or start with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
+      `has an earlier log in ${moved}, but this server would begin without data. Finish the command consul migrate, give up with consul migrate undo, or start with -restore FILE. If it is meant to begin empty, or joins a running cluster, move ${moved} out of the data directory`,
     );
   return true;
 }

@@ -33,3 +33,27 @@ describe("a leader whose servers have different files", () => {
     await assert.rejects(leader.run(), /different files for -restore \(by SHA-256, a has 0123, b has 4567\)/);
   });
 });
+
+describe("a leader that consul migrate in has prepared", () => {
+  it("InitialRestore restores the prepared file only when a majority of the voters announces it", async () => {
+    const holders = ["a"];
+    let restores = 0;
+    const member = (id: string) =>
+      standaloneMember(id, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id, port: "8300", restore: "0123" });
+    const servers = () => ["a", "b", "c"].map((id) => ({ id, address: id, voter: true }));
+    const leader = new InitialRestore({
+      runtime: { compression: {}, host: { stat: async () => ({ size: 0 }), readFile: async () => new Uint8Array() } },
+      config: { restore: "", datacenter: "dc1", dataDir: "data" },
+      files: { get: async () => new Uint8Array() },
+      catalog: new Catalog(),
+      members: { members: () => holders.map(member) },
+      raft: { readIndex: async () => 0, whenApplied: async () => {}, servers },
+      archives: { restore: async () => restores++ },
+    } as never);
+    await leader.prepare();
+    await assert.rejects(leader.run(), /waiting for a majority .*: b, c$/);
+    holders.push("b");
+    await leader.run();
+    assert.equal(restores, 1);
+  });
+});

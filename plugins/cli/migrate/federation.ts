@@ -1,0 +1,48 @@
+/** The role of a datacenter among the others, and what its move takes from them. */
+import { messageOf } from "../../../core/types/errors.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import type { Api } from "../api/api.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
+
+export interface Federation {
+  readonly name: string;
+  readonly primary: string;
+  readonly role: "primary" | "secondary" | "unknown";
+  readonly others: readonly string[];
+  readonly notChecked: readonly string[];
+}
+
+/** `self` is the answer of /v1/agent/self, and `asked` the value of -datacenter. */
+export async function readFederation(api: Api, self: ExactJson, asked: string): Promise<Federation> {
+  const config = fieldsOf(self)["DebugConfig"];
+  const own = fieldText(config, "Datacenter");
+  const name = asked || own;
+  const primary = fieldText(config, "PrimaryDatacenter") || own;
+  const all = await api.getJson("/v1/catalog/datacenters");
+  const others = [...new Set([...(Array.isArray(all) ? all.map(String) : []), primary])].filter((other) => other !== name);
+  const isOwnServer = name === own && fieldsOf(config)["ServerMode"] === true;
+  // An agent without primary_datacenter names its own, and a client agent works without that key.
+  const isKnown = own !== "" && (isOwnServer || others.length === 0 || (name === own && primary !== own));
+  const notChecked = isKnown ? [] : ["whether this is the primary datacenter: ask one of its servers"];
+  if (!isOwnServer && others.length > 0) notChecked.push("whether the servers federate through mesh gateways: ask one of them");
+  const probes = others.map((dc) =>
+    api.getJson("/v1/status/leader", { dc }).then(
+      (leader) => (leader === "" ? [`the datacenter ${dc}, which has no leader`] : []),
+      (error: unknown) => [`the datacenter ${dc}, which cannot be reached: ${messageOf(error)}`],
+    ),
+  );
+  notChecked.push(...(await Promise.all(probes)).flat());
+  return { name, primary, role: !isKnown ? "unknown" : primary === name ? "primary" : "secondary", others, notChecked };
+}
+
+/** Consul replicates every kind of config entry but this one. */
+const replicatedRecords =
+  /^(config entries of the kind (?!exported-services$)|legacy ACL tokens|certificate authorities|other records)/;
+
+/** Of the records that a primary leaves behind, lists those that it owns for all datacenters. */
+export function lossesOfSecondaries(dropped: ReadonlyMap<string, number>): readonly string[] {
+  const lost = [...dropped].flatMap(([name, count]) => (replicatedRecords.test(name) ? [`${name}: ${count}`] : []));
+  return lost.length === 0
+    ? []
+    : [...lost, "That includes the datacenters that stay on Consul. If one needs them, move the primary last."];
+}

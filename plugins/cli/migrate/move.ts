@@ -1,0 +1,176 @@
+/**
+ * Hands the data directory of a stopped server from one program to the other. From Consul:
+ *
+ *   check ─► give an earlier raft.consul a number ─► fill raft.new-… ─► rename server_metadata.json
+ *         ─► rename raft to raft.consul ─► rename raft.new-… to raft
+ *
+ * Only the last step puts anything in place, and each step is durable before the next one begins.
+ * So a run after an interruption checks the old log again, under whichever name it has by then, and
+ * takes the steps that are left. The other files of the directory have the same form in both
+ * programs, and each keeps them up to date: the node ID, keyrings, members, tokens, registrations.
+ */
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { CommandError, orFail, printError, printLine } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import {
+  checkStopped,
+  type DataDirectory,
+  type DirectoryOptions,
+  findKeptLog,
+  keptLogName,
+  lastSeenName,
+  type MoveRecord,
+  openDataDirectory,
+  otherProgram,
+  Plan,
+  readFailed,
+  readRecord,
+  recordName,
+  runPlan,
+  stagedFolder,
+  undoneFolder,
+  writeFileAtomically,
+} from "./directory.ts";
+import { checkIdentity } from "./identity.ts";
+import { findWriteAfterSnapshot } from "./last-state.ts";
+import { type ConsulOrProconsul, detectLogOwner, listDirectory, readLogIdentity } from "./logs.ts";
+import type { SnapshotInventory } from "./report.ts";
+
+export interface MigrationOptions extends DirectoryOptions {
+  readonly to: ConsulOrProconsul;
+  readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory };
+  /** Writes the files of the new folder `raft`. It may find those of an interrupted run. */
+  readonly fill: (folder: string) => Promise<void>;
+}
+
+/** The logs of earlier moves. Other folders, such as a backup of root, may not be readable. */
+const logFolder = /^raft(\.(consul|proconsul)(\.\d+)?)?$/;
+const mebibyte = 1024 * 1024;
+/** Room for the small files, and for the first entries of the new log. */
+const spareBytesMin = mebibyte;
+
+/** Returns false if the directory was prepared with this snapshot before. Throws `CommandError`. */
+export async function migrateDataDirectory(context: CliContext, move: MigrationOptions): Promise<boolean> {
+  const directory = await openDataDirectory(context, move);
+  const { to, snapshot } = move;
+  const sha256 = toHex(context.crypto.sha256().update(snapshot.content).digest());
+  const found = await orFail(readFailed, readRecord(directory, "raft"));
+  if (found?.to === to && found.sha256 === sha256) return false;
+  await runPlan(directory, async () => {
+    const current = await detectLogOwner(directory, `${directory.path}/raft`);
+    const { reasons, address } = await checkMove(directory, move, current);
+    const { meta, inventory } = snapshot;
+    const voters = meta.servers.flatMap(({ id, voter }) => (voter ? [id] : []));
+    const start = { voters, agents: [...inventory.agents], hasCa: inventory.counts.has("ca"), address };
+    return { reasons, plan: await planMove(directory, move, current, { to, sha256, index: meta.index, start }) };
+  });
+  return true;
+}
+
+/** Wall time in milliseconds. */
+export function savedAt({ id }: ArchiveMeta): number {
+  return Number(id.split("-")[2]);
+}
+
+function outdated(what: string): string {
+  return `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To give up the later writes instead, use -force`;
+}
+
+/** Makes every check, so that -force shows all that it ignores. */
+async function checkMove(directory: DataDirectory, move: MigrationOptions, current: ConsulOrProconsul | undefined) {
+  const { path, host, context } = directory;
+  const { to, snapshot } = move;
+  const from = otherProgram(to);
+  const name = current === from ? "raft" : await findLastLog(directory, to);
+  const reasons: (string | undefined)[] = [];
+  const unreadable = (error: unknown): undefined => {
+    reasons.push(
+      `Cannot read the log in ${path}: ${messageOf(error)}. If the other servers accept the snapshot, use -force here`,
+    );
+  };
+  const newest = current === undefined ? name : "raft";
+  const log =
+    newest === undefined ? undefined : await readLogIdentity(directory, current ?? from, `${path}/${newest}`).catch(unreadable);
+  const { reasons: mismatches, address } = await checkIdentity(directory, snapshot, log);
+  reasons.push(...mismatches, await checkStopped(directory, address));
+  // The indexes of a log say nothing about a snapshot from before an earlier move.
+  for (const folder of (await listDirectory(host, path)).filter((each) => logFolder.test(each))) {
+    const index = (await readRecord(directory, folder))?.index ?? 0;
+    if (index > snapshot.meta.index) reasons.push(outdated(`${path}/${folder} was prepared with a later one, of index ${index}`));
+  }
+  if (current === to) reasons.push(await checkMissedMove(directory, move));
+  else if (name === undefined)
+    reasons.push(
+      `${path} has no log of ${from}, so the snapshot cannot be compared with it. A client agent needs no preparation. For a server that has lost its log, use -force`,
+    );
+  if (name !== undefined && log !== undefined) {
+    const later = await findWriteAfterSnapshot(directory, `${path}/${name}`, from, snapshot.meta).catch(unreadable);
+    if (later !== undefined) reasons.push(outdated(`${path}/${name} has ${later}`));
+    if (!reasons.some(Boolean)) printLine(context, `Checked ${path}/${name}: the snapshot lacks none of its acknowledged writes`);
+  }
+  return { reasons: [...reasons, await checkSpace(directory, move)], address };
+}
+
+/**
+ * The old log, if it is no longer in `raft`. A server may also have lost that folder, and have only
+ * the logs of earlier moves.
+ */
+async function findLastLog(directory: DataDirectory, to: ConsulOrProconsul): Promise<string | undefined> {
+  const names = await listDirectory(directory.host, directory.path);
+  const hasBegun =
+    names.some((name) => stagedFolder.test(name) || undoneFolder.test(name)) || (await readRecord(directory, "raft"))?.to === to;
+  return hasBegun || !names.includes(keptLogName(to)) ? findKeptLog(directory, otherProgram(to)) : undefined;
+}
+
+/**
+ * A server that was down during the previous move still has a log of the program that it now moves
+ * to. The indexes of the two programs cannot be compared, so the time decides.
+ */
+async function checkMissedMove({ path, host, files, context }: DataDirectory, { to, snapshot }: MigrationOptions) {
+  const stores = ["raft.db", ...(await listDirectory(host, `${path}/raft/wal`)).map((name) => `wal/${name}`)];
+  const times = await Promise.all(stores.map((name) => files.modifiedAt(`${path}/raft/${name}`)));
+  const savedBy: ConsulOrProconsul = snapshot.meta.release === undefined ? "Consul" : "Proconsul";
+  if (savedBy === to || !times.every((time = 0) => time < savedAt(snapshot.meta)))
+    return `${path}/raft holds a log of ${to} already, which may be newer than the snapshot. To begin the move again, run "consul migrate undo" first. To give up that log, use -force`;
+  printLine(context, `Checked ${path}/raft: this log of ${to} was last written before ${savedBy} saved the snapshot`);
+  return undefined;
+}
+
+async function checkSpace({ path, files, context }: DataDirectory, { to, snapshot }: MigrationOptions) {
+  // Proconsul keeps the file, and then writes its state to the log.
+  const needed = snapshot.meta.size + (to === "Proconsul" ? snapshot.content.length : 0) + spareBytesMin;
+  const free = await files.freeBytes(path);
+  if (free === undefined) printError(context, "Not checked: the free space of the disk, which cannot be measured here");
+  if (free === undefined || free >= needed) return undefined;
+  return `The disk of ${path} has ${Math.floor(free / mebibyte)} MiB of free space, and the move needs ${Math.ceil(needed / mebibyte)} MiB. Make room`;
+}
+
+async function planMove(
+  directory: DataDirectory,
+  { to, fill }: MigrationOptions,
+  current: ConsulOrProconsul | undefined,
+  record: MoveRecord,
+): Promise<Plan> {
+  const { host, path } = directory;
+  const from = otherProgram(to);
+  const names = await listDirectory(host, path);
+  const plan = new Plan(directory, names);
+  // This comes first, so that the plain name never means an outdated log once a move has begun.
+  if (current !== undefined || (await findLastLog(directory, to)) === undefined)
+    plan.setAside(keptLogName(from), keptLogName(from));
+  // Another snapshot gets another folder, so that the files of two runs never mix.
+  const staged = `raft.new-${to.toLowerCase()}-${record.sha256.slice(0, 12)}`;
+  plan.add(`write the snapshot for ${to} to ${staged}`, async () => {
+    await host.makeDirectory(`${path}/${staged}`);
+    await fill(`${path}/${staged}`);
+    await writeFileAtomically(host, `${path}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
+  });
+  for (const name of names) if (name !== staged && (stagedFolder.test(name) || undoneFolder.test(name))) plan.setAside(name);
+  plan.setAside(lastSeenName, `${lastSeenName}.consul`);
+  if (current === from) plan.rename("raft", keptLogName(from));
+  else plan.setAside("raft");
+  plan.rename(staged, "raft");
+  return plan;
+}

@@ -1,0 +1,158 @@
+/**
+ * Gives up the last move of a data directory, whether it was finished or not. After `migrate in`:
+ *
+ *   check ─► rename raft, or raft.new-…, to raft.undone-proconsul ─► rename raft.consul to raft
+ *
+ * The name raft.undone-… stays until the next move. It lets a run after an interruption finish, and
+ * keeps a repeated run from giving up the move before the last one.
+ *
+ * Each server checks only its own log. An acknowledged write is in the logs of a majority, and all
+ * of those refuse. So the servers that lagged behind and went back are too few to elect a leader.
+ */
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import type { RaftServer } from "../../../core/raft/messages.ts";
+import { majority } from "../../../core/raft/quorum.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { CommandError, orFail, printLine } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { requireAcceptedSettings } from "./configuration.ts";
+import {
+  checkStopped,
+  type DataDirectory,
+  type DirectoryOptions,
+  findKeptLog,
+  keptLogName,
+  type MoveRecord,
+  type MoveStart,
+  openDataDirectory,
+  otherProgram,
+  Plan,
+  readFailed,
+  readRecord,
+  runPlan,
+  stagedFolder,
+  undoneFolder,
+} from "./directory.ts";
+import { type ConsulOrProconsul, detectLogOwner, findNewestSnapshot, listDirectory, readLogEntries } from "./logs.ts";
+
+/** Returns a sentence with the outcome. Throws `CommandError`. */
+export async function undoMove(context: CliContext, options: DirectoryOptions): Promise<string> {
+  const directory = await openDataDirectory(context, options);
+  const { path } = directory;
+  const to = await orFail(readFailed, findDirection(directory));
+  if (to === undefined) {
+    const owner = await orFail(readFailed, detectLogOwner(directory, `${path}/raft`));
+    return `${path} has no move to give up. It holds ${owner === undefined ? "no log" : `a log of ${owner}`}`;
+  }
+  const from = otherProgram(to);
+  requireAcceptedSettings(context, options.settings, from);
+  const steps = await runPlan(directory, () => planUndo(directory, to));
+  const outcome = steps === 0 ? "Had already returned" : options.isDryRun ? "Changed nothing. Would return" : "Returned";
+  return `${outcome} ${path} to ${from}. Start ${from} only when this has succeeded on every server that was prepared`;
+}
+
+/** The program for which the last move prepared the directory, or began to. */
+async function findDirection(directory: DataDirectory): Promise<ConsulOrProconsul | undefined> {
+  const names = await listDirectory(directory.host, directory.path);
+  const [named] = [stagedFolder, undoneFolder].flatMap((pattern) => names.flatMap((name) => pattern.exec(name)?.[1] ?? []));
+  if (named === undefined) return (await readRecord(directory, "raft"))?.to;
+  return named === "consul" ? "Consul" : "Proconsul";
+}
+
+async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
+  const { host, path, settings } = directory;
+  const from = otherProgram(to);
+  const names = await listDirectory(host, path);
+  const owner = await detectLogOwner(directory, `${path}/raft`);
+  const kept = await findKeptLog(directory, from);
+  if (kept === undefined && owner !== from)
+    throw new CommandError(
+      `${path} has no log of ${from} in ${keptLogName(from)} to return to. Move the cluster with ${moveCommands(from)}. If the other servers have returned, start ${from} here with an empty data directory`,
+    );
+  const reasons: (string | undefined)[] = [];
+  const record = await readRecord(directory, "raft");
+  if (kept !== undefined) {
+    reasons.push(await checkStopped(directory, record?.start?.address ?? settings.address));
+    if (record?.to === to && owner !== from) reasons.push(await checkNewLog(directory, record, owner));
+    else if (owner !== undefined)
+      reasons.push(
+        `${owner} was started on ${path} during the move, and began another log in raft. To give up that log and its writes, use -force`,
+      );
+  }
+  const plan = new Plan(directory, names);
+  // The folder that shows the direction is renamed last, so that it is never lost.
+  const leftOver = [undoneFolder, stagedFolder].flatMap((pattern) => names.filter((name) => pattern.test(name)));
+  const replaced = kept !== undefined && names.includes("raft") ? ["raft"] : [];
+  const folders = record?.to === to ? [...leftOver, ...replaced] : [...replaced, ...leftOver];
+  const [last, undone] = [folders.pop(), `raft.undone-${to.toLowerCase()}`];
+  for (const name of folders) plan.setAside(name);
+  if (last !== undefined && last !== undone) plan.rename(last, undone);
+  if (kept !== undefined) plan.rename(kept, "raft");
+  return { reasons, plan };
+}
+
+function moveCommands(to: ConsulOrProconsul): string {
+  return `"consul migrate save" and "consul migrate ${to === "Consul" ? "back" : "in"}"`;
+}
+
+async function checkNewLog(directory: DataDirectory, { to, index, start }: MoveRecord, owner: ConsulOrProconsul | undefined) {
+  const folder = `${directory.path}/raft`;
+  const from = otherProgram(to);
+  if (start === undefined)
+    return `An earlier release prepared ${folder}, so it cannot be checked, and ${keptLogName(from)} may not be the newest log of ${from}. Move the cluster with ${moveCommands(from)}`;
+  const found =
+    owner &&
+    (await findWriteSinceMove(directory, to, to === "Consul" ? index : 0, start).catch(
+      (error: unknown) => `a log that cannot be read (${messageOf(error)})`,
+    ));
+  if (found !== undefined)
+    return `Giving up the move could lose acknowledged writes: ${folder} has ${found}. Start ${to} again, and move the cluster with ${moveCommands(from)}. To lose the writes instead, use -force`;
+  printLine(directory.context, `Checked ${folder}: it has no write of a user`);
+  return undefined;
+}
+
+/** Returns what the earlier program would not get again by itself, as a phrase. */
+async function findWriteSinceMove(
+  directory: DataDirectory,
+  program: ConsulOrProconsul,
+  after: number,
+  start: MoveStart,
+): Promise<string | undefined> {
+  const folder = `${directory.path}/raft`;
+  const { config } = directory.settings;
+  const isSecondary = config !== undefined && !isPrimaryDatacenter(config);
+  const compacted = "a log that no longer reaches back to the move";
+  // Anti-entropy and the leader keep the node of an agent as the agent has it.
+  const agents = new Set(start.agents);
+  let [last, hasCa] = [after, start.hasCa];
+  /** Writes that a later entry may show to be the servers' own. */
+  const doubtful = new Map<string, number>();
+  for await (const { index, effect } of readLogEntries(directory, program, { folder, after })) {
+    if (index !== ++last) return compacted;
+    const { kind } = effect;
+    if (kind === "configuration" && !majoritiesIntersect(start.voters, effect.servers))
+      return `other voters from index ${index} on, which could acknowledge writes without the earlier ones`;
+    const isWrite =
+      kind === "write" ||
+      (kind === "global" && !isSecondary) ||
+      (kind === "caSettings" && hasCa) ||
+      (kind === "register" && effect.id === "") ||
+      (kind === "deregister" && !agents.has(effect.node));
+    if (isWrite) return `a write at index ${index}`;
+    if (kind === "caRoots") hasCa = true;
+    if (kind === "intentions" && !isSecondary) doubtful.set("intentions", index);
+    if (kind === "intentionsConverted") doubtful.delete("intentions");
+    if (kind !== "register") continue;
+    if (effect.isAgent) agents.add(effect.node);
+    if (agents.has(effect.node)) doubtful.delete(`node ${effect.node}`);
+    else doubtful.set(`node ${effect.node}`, index);
+  }
+  const [index] = doubtful.values();
+  if (index !== undefined) return `a write at index ${index}`;
+  return ((await findNewestSnapshot(directory, folder))?.index ?? 0) > last ? compacted : undefined;
+}
+
+function majoritiesIntersect(before: readonly string[], servers: readonly RaftServer[]): boolean {
+  const voters = servers.flatMap(({ id, voter }) => (voter ? [id] : []));
+  return majority(before.length) + majority(voters.length) > new Set([...before, ...voters]).size;
+}
