@@ -22,11 +22,12 @@ export type Effect =
 type PlainEffect =
   | "none" //                 changes nothing that moves, or is sent again
   | "automatic" //            only the servers themselves write it
+  | "initialRestore" //       ends the restore before which Proconsul accepts no write
   | "global" //               a secondary datacenter only copies it from the primary
   | "intentions" //           the same, and Consul also writes it when it converts legacy intentions
   | "intentionsConverted" //  ends that conversion, during which users cannot write intentions
   | "caSettings" //           Consul also writes it when it creates a CA
-  | "caRoots" //              ends that creation
+  | "caRoots" //              the same, and it ends that creation
   | "write";
 
 const builtInPolicyNames: ReadonlySet<string> = new Set(["global-management", "builtin/global-read-only"]);
@@ -39,6 +40,7 @@ export function proconsulEffect(command: Command): Effect {
   }
   if (command.kind === "deregister") return { kind: "deregister", node: command.node };
   if (["coordinates", "tombstonesReap"].includes(command.kind)) return { kind: "none" };
+  if (command.kind === "restoreEnd") return { kind: command.onlyIfNew ? "initialRestore" : "write" };
   if (isAutomatic(command)) return { kind: "automatic" };
   const isGlobal =
     command.kind === "aclPut" && command.table === "tokens"
@@ -50,7 +52,6 @@ export function proconsulEffect(command: Command): Effect {
 }
 
 function isAutomatic(command: Command): boolean {
-  if (command.kind === "restoreEnd") return command.onlyIfNew === true;
   if (command.kind === "autopilot") return command.index === 0;
   if (command.kind !== "aclPut")
     return ["barrier", "lockDelaysEnd", "caCreate", "restoreBegin", "restoreChunk", "restoreDiscard"].includes(command.kind);
@@ -73,6 +74,7 @@ const consulCaOperations: ReadonlyMap<string, PlainEffect> = new Map([
   ["increment-provider-serial", "automatic"],
   ["set-config", "caSettings"],
   ["set-roots", "caRoots"],
+  ["set-roots-config", "caRoots"],
 ]);
 /** A flag in the type of a command, which lets earlier versions skip it. */
 const ignorable = 128;

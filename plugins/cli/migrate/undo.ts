@@ -124,18 +124,20 @@ async function findWriteSinceMove(
   const compacted = "a log that no longer reaches back to the move";
   // Anti-entropy and the leader keep the node of an agent as the agent has it.
   const agents = new Set(start.agents);
-  let [last, hasCa] = [after, start.hasCa];
+  let [last, hasCa, hasGap] = [after, start.hasCa, false];
   /** Writes that a later entry may show to be the servers' own. */
   const doubtful = new Map<string, number>();
   for await (const { index, effect } of readLogEntries(directory, program, { folder, after })) {
-    if (index !== ++last) return compacted;
     const { kind } = effect;
+    // A large restore compacts the log while it runs.
+    hasGap = (hasGap || index !== last + 1) && kind !== "initialRestore";
+    last = index;
     if (kind === "configuration" && !majoritiesIntersect(start.voters, effect.servers))
       return `other voters from index ${index} on, which could acknowledge writes without the earlier ones`;
     const isWrite =
       kind === "write" ||
       (kind === "global" && !isSecondary) ||
-      (kind === "caSettings" && hasCa) ||
+      ((kind === "caSettings" || kind === "caRoots") && hasCa) ||
       (kind === "register" && effect.id === "") ||
       (kind === "deregister" && !agents.has(effect.node));
     if (isWrite) return `a write at index ${index}`;
@@ -149,7 +151,7 @@ async function findWriteSinceMove(
   }
   const [index] = doubtful.values();
   if (index !== undefined) return `a write at index ${index}`;
-  return ((await findNewestSnapshot(directory, folder))?.index ?? 0) > last ? compacted : undefined;
+  return hasGap || ((await findNewestSnapshot(directory, folder))?.index ?? 0) > last ? compacted : undefined;
 }
 
 function majoritiesIntersect(before: readonly string[], servers: readonly RaftServer[]): boolean {

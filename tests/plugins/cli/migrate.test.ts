@@ -310,6 +310,15 @@ describe("consul migrate undo", () => {
     }
   });
 
+  it("`consul migrate undo` accepts a compacted log of Proconsul only if it has the end of the first restore", async () => {
+    for (const [command, code] of [[{ kind: "restoreEnd", onlyIfNew: true }, 0], [{ kind: "barrier" }, 1]] as const) {
+      const dataDir = ofConsul();
+      await migrate("in", dataDir, plain);
+      const dataFiles = async () => ({ ...createDataDirInspector(runtime), readLog: async () => [{ index: 90, term: 2, command }] });
+      assert.equal((await undo(await withProconsulLog(dataDir, [userCommand]), { context: { dataFiles } })).code, code);
+    }
+  });
+
   it("`consul migrate undo` gives up only the last of several moves, however often it runs", async () => {
     const dataDir = withFiles(await ofProconsul(), { "raft.consul/raft.db": "of an earlier move" });
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
