@@ -14,7 +14,7 @@ import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
-import type { RaftServer } from "../../core/raft/messages.ts";
+import type { ArchiveMeta } from "../../core/archive/format.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
@@ -75,7 +75,7 @@ export interface DataDirectoryAccess {
   /** The wall time of the last write, in milliseconds. Undefined if the file is missing. */
   modifiedAt(path: string): Promise<number | undefined>;
   /** The Raft configuration in a file of Proconsul's folder `snapshots`. */
-  readSnapshotServers(path: string): Promise<readonly RaftServer[]>;
+  readSnapshotServers(path: string): Promise<ArchiveMeta["servers"]>;
   /** Returns fewer bytes at the end of the file. */
   readPart(path: string, at: number, length: number): Promise<Bytes>;
   /** Reads Proconsul's folder `wal` from an index on. Changes nothing. Throws `wal-corrupt`. */
@@ -89,7 +89,7 @@ interface StoredEntry {
   /** Undefined for a no-op, a configuration, or a chunk of a large command. */
   readonly command: Command | undefined;
   /** Undefined unless the entry is a configuration. */
-  readonly servers: readonly RaftServer[] | undefined;
+  readonly servers: ArchiveMeta["servers"] | undefined;
 }
 
 interface ProxyPorts {

@@ -1,4 +1,4 @@
-/** Two of three servers move in each direction, give up, and move again. The third follows later. */
+/** Two of three servers move in each direction, give up, and move again. The third follows. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";

@@ -280,10 +280,11 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await expectUndisturbed("again");
   });
 
-  it("`consul migrate back` rejects Consul's snapshot, a running or removed server, and a wrong directory", async () => {
+  it("`consul migrate back` rejects Consul's snapshot, a running or unknown server, and a wrong directory", async () => {
     assert.match((await migrate("back", "s1", "moving.snap")).stderr, /was saved by Consul/);
     assert.match((await migrate("back", "s1", "back.snap", "-dry-run")).stderr, /in use by process/);
-    assert.match((await migrate("back", "s3", "back.snap")).stderr, /is not among the servers/);
+    const unknown = '-hcl=node_id = "aaaaaaaa-1111-2222-3333-444444444444"';
+    assert.match((await migrate("back", "s3", "back.snap", unknown)).stderr, /is not among the servers/);
     assert.match((await migrate("back", ".", "back.snap")).stderr, /is not the data directory of an agent/);
   });
 });

@@ -66,7 +66,10 @@ export function requireAcceptedSettings(context: CliContext, { config, keys }: S
     for (const warning of config.warnings) if (!warning.startsWith("bootstrap")) printError(context, `Note: ${warning}`);
     return;
   }
-  printError(context, `Not checked: keys that only some versions of Consul have, and those of services and checks. Run Consul's own "consul validate"`);
+  printError(
+    context,
+    `Not checked: keys that only some versions of Consul have, and those of services and checks. Run Consul's own "consul validate"`,
+  );
   const newer = keys.filter((key) => keysAfterConsul18.has(key));
   if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
   const refused = keys.filter((key) => keysUnknownToConsul.has(key) || key in config.sections);

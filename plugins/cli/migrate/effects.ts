@@ -3,11 +3,11 @@ import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
-import type { RaftServer } from "../../../core/raft/messages.ts";
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 
 export type Effect =
-  | { readonly kind: "configuration"; readonly servers: readonly RaftServer[] }
+  | { readonly kind: "configuration"; readonly servers: ArchiveMeta["servers"] }
   /** `isAgent` is true if the command has the check that a leader gives to members of gossip. */
   | {
       readonly kind: "register";

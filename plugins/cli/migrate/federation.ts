@@ -12,11 +12,11 @@ export interface Federation {
   readonly notChecked: readonly string[];
 }
 
-/** `self` is the answer of /v1/agent/self, and `asked` the value of -datacenter. */
-export async function readFederation(api: Api, self: ExactJson, asked: string): Promise<Federation> {
+/** `self` is the answer of /v1/agent/self, and `requested` the value of -datacenter. */
+export async function readFederation(api: Api, self: ExactJson, requested: string): Promise<Federation> {
   const config = fieldsOf(self)["DebugConfig"];
   const own = fieldText(config, "Datacenter");
-  const name = asked || own;
+  const name = requested || own;
   const primary = fieldText(config, "PrimaryDatacenter") || own;
   const all = await api.getJson("/v1/catalog/datacenters");
   const others = [...new Set([...(Array.isArray(all) ? all.map(String) : []), primary])].filter((other) => other !== name);

@@ -1,8 +1,7 @@
 /** Reads a stopped server's Raft log, which is Consul's or Proconsul's. */
-import { parseMeta } from "../../../core/archive/format.ts";
+import { type ArchiveMeta, parseMeta } from "../../../core/archive/format.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode } from "../../../core/codec/msgpack.ts";
-import type { RaftServer } from "../../../core/raft/messages.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
 import type { CliContext, DataDirectoryAccess } from "../context.ts";
@@ -31,7 +30,7 @@ export interface Entry {
 /** The cluster that a log belongs to. */
 export interface LogIdentity {
   /** The last Raft configuration. Empty if there is none. */
-  readonly servers: readonly RaftServer[];
+  readonly servers: ArchiveMeta["servers"];
   /** Undefined if the log has no registration of a server. */
   readonly datacenter: string | undefined;
 }
@@ -94,11 +93,11 @@ async function readSnapshotServers(
   { host, files }: Disk,
   program: ConsulOrProconsul,
   path: string,
-): Promise<readonly RaftServer[]> {
+): Promise<ArchiveMeta["servers"]> {
   return program === "Consul" ? parseMeta(await host.readFile(`${path}/meta.json`)).servers : files.readSnapshotServers(path);
 }
 
-function decodeConsulServers(data: Bytes): readonly RaftServer[] {
+function decodeConsulServers(data: Bytes): ArchiveMeta["servers"] {
   const servers = new Fields(decode(data)).list("Servers").map((server) => new Fields(server));
   return servers.map((server) => ({
     id: server.text("ID"),

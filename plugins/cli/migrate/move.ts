@@ -12,7 +12,7 @@
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { CommandError, orFail, printError, printLine } from "../command.ts";
+import { orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import {
   checkStopped,

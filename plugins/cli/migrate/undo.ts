@@ -10,8 +10,7 @@
  * of those refuse. So the servers that lagged behind and went back are too few to elect a leader.
  */
 import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
-import type { RaftServer } from "../../../core/raft/messages.ts";
-import { majority } from "../../../core/raft/quorum.ts";
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -154,7 +153,8 @@ async function findWriteSinceMove(
   return hasGap || ((await findNewestSnapshot(directory, folder))?.index ?? 0) > last ? compacted : undefined;
 }
 
-function majoritiesIntersect(before: readonly string[], servers: readonly RaftServer[]): boolean {
+function majoritiesIntersect(before: readonly string[], servers: ArchiveMeta["servers"]): boolean {
   const voters = servers.flatMap(({ id, voter }) => (voter ? [id] : []));
+  const majority = (count: number): number => Math.floor(count / 2) + 1;
   return majority(before.length) + majority(voters.length) > new Set([...before, ...voters]).size;
 }

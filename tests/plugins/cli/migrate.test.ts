@@ -311,10 +311,16 @@ describe("consul migrate undo", () => {
   });
 
   it("`consul migrate undo` accepts a compacted log of Proconsul only if it has the end of the first restore", async () => {
-    for (const [command, code] of [[{ kind: "restoreEnd", onlyIfNew: true }, 0], [{ kind: "barrier" }, 1]] as const) {
+    for (const [command, code] of [
+      [{ kind: "restoreEnd", onlyIfNew: true }, 0],
+      [{ kind: "barrier" }, 1],
+    ] as const) {
       const dataDir = ofConsul();
       await migrate("in", dataDir, plain);
-      const dataFiles = async () => ({ ...createDataDirInspector(runtime), readLog: async () => [{ index: 90, term: 2, command }] });
+      const dataFiles = async () => ({
+        ...createDataDirInspector(runtime),
+        readLog: async () => [{ index: 90, term: 2, command }],
+      });
       assert.equal((await undo(await withProconsulLog(dataDir, [userCommand]), { context: { dataFiles } })).code, code);
     }
   });
@@ -445,15 +451,15 @@ describe("consul migrate save", () => {
 
 describe("consul migrate check", () => {
   async function check(file: string, config: object, leaderStatus = 200) {
-    const answers = {
+    const responses = {
       self: { DebugConfig: { Datacenter: "dc1", PrimaryDatacenter: "dc1", ServerMode: true, ...config } },
       datacenters: ["dc1", "dc2"],
       members: [],
       leader: "a:1",
     };
     const request = async ({ url }: { url: string }) => {
-      const [name, answer] = Object.entries(answers).find(([each]) => url.includes(each)) ?? [];
-      const body = answer === undefined ? readFileSync(file) : Buffer.from(JSON.stringify(answer));
+      const [name, response] = Object.entries(responses).find(([each]) => url.includes(each)) ?? [];
+      const body = response === undefined ? readFileSync(file) : Buffer.from(JSON.stringify(response));
       return { status: name === "leader" ? leaderStatus : 200, headers: {}, body };
     };
     return consul(["migrate", "check"], { context: { httpClient: { request } } });
