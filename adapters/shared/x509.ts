@@ -57,6 +57,7 @@ async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Pr
 
 async function issue(authority: CertificateWithKey, publicKeyPem: string, fields: LeafFields): Promise<string> {
   const publicKey = new library.PublicKey(publicKeyPem);
+  requirePermittedNames(authority, fields.dnsNames ?? []);
   const usages = fields.usages.map((usage) => library.ExtendedKeyUsage[usage]);
   return sign(authority, headOf(fields), publicKey, [
     new library.KeyUsagesExtension(digitalSignature | keyEncipherment, true),
@@ -65,6 +66,18 @@ async function issue(authority: CertificateWithKey, publicKeyPem: string, fields
     new library.SubjectKeyIdentifierExtension(await newKeyId(publicKey)),
     ...alternativeNames(fields),
   ]);
+}
+
+/** No peer would accept a certificate with a name outside of its CA's name constraints. */
+function requirePermittedNames(authority: CertificateWithKey, dnsNames: readonly string[]): void {
+  const extension = dnsNames.length > 0 && parse(authority.cert).getExtension(asn.id_ce_nameConstraints);
+  if (!extension) return;
+  const subtrees = [...(AsnConvert.parse(extension.value, asn.NameConstraints).permittedSubtrees ?? [])];
+  const domains = subtrees.flatMap(({ base }) => base.dNSName?.toLowerCase() ?? []);
+  const suffixes = domains.map((domain) => domain.replace(/^(?=[^.])/, "."));
+  const outside = dnsNames.find((name) => !suffixes.some((suffix) => `.${name.toLowerCase()}`.endsWith(suffix)));
+  if (domains.length > 0 && outside !== undefined)
+    throw new Error(`the name "${outside}" is outside of the domains that the CA permits: ${domains.join(", ")}`);
 }
 
 async function issueIntermediate(

@@ -48,8 +48,8 @@ import {
 } from "./consul-records.ts";
 
 /** The limits for one record. A KV pair may be as large as Consul allows any request to be. */
-const recordBytesMax = 64 * 1024 * 1024;
-const recordLimits = { valuesMax: 1024 * 1024 };
+export const recordBytesMax = 64 * 1024 * 1024;
+export const recordLimits = { valuesMax: 1024 * 1024 };
 /** More rows than this do not fit into a restore, however small they are. */
 const recordsMax = 32 * 1024 * 1024;
 /** The memory for what the first pass keeps. A small file can unpack to gigabytes of that. */

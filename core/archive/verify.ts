@@ -145,7 +145,7 @@ export async function rewriteArchiveMeta(
  * Reads an archive while `consume` reads the state inside it. Rejects with the first error of the
  * two.
  */
-async function readState<Result>(
+export async function readState<Result>(
   crypto: Crypto,
   archive: AsyncIterable<Bytes>,
   consume: (state: ByteSource) => Promise<Result>,

@@ -48,7 +48,8 @@ export function createIntentionEnd(name: string, namespace = ""): IntentionEnd {
 
 /** Reads "name" or "namespace/name". Undefined if there are more slashes. */
 export function parseEnd(text: string): IntentionEnd | undefined {
-  const [first = "", second, third] = text.split("/", 3);
+  // Of three parts, the first is a partition. Only the default one exists.
+  const [first = "", second, third] = text.replace(/^default\/(?=.*\/)/, "").split("/", 3);
   if (third !== undefined) return undefined;
   return second === undefined ? createIntentionEnd(first) : createIntentionEnd(second, first);
 }

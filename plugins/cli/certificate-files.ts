@@ -3,7 +3,13 @@
  * certificates, whose fields are Consul's.
  */
 import { isDnsName, validityForDays } from "../../core/connect/connect.ts";
-import type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../../core/ports/certificates.ts";
+import type {
+  CaCertificateFields,
+  Certificates,
+  CertificateWithKey,
+  SubjectAltNames,
+  Validity,
+} from "../../core/ports/certificates.ts";
 import { toHex, utf8 } from "../../core/types/bytes.ts";
 import { CommandError, orFail, printLine } from "./command.ts";
 import type { CliContext } from "./context.ts";
@@ -78,10 +84,15 @@ const usages = { server: ["serverAuth", "clientAuth"], client: ["clientAuth", "s
 
 export function createAgentAuthority(
   { certificates, crypto }: { readonly certificates: Certificates; readonly crypto: Crypto },
-  fields: Validity & { readonly permittedDomains?: readonly string[] },
+  fields: Validity & Partial<Pick<CaCertificateFields, "permittedDomains" | "commonName" | "uris">>,
 ): Promise<CertificateWithKey> {
   const serial = toHex(crypto.randomBytes(serialBytes));
-  return certificates.createAuthority({ ...fields, serial, subject, commonName: `Consul Agent CA ${BigInt(`0x${serial}`)}` });
+  return certificates.createAuthority({
+    ...fields,
+    serial,
+    subject,
+    commonName: fields.commonName || `Consul Agent CA ${BigInt(`0x${serial}`)}`,
+  });
 }
 
 /** Makes a key, and a certificate for `ROLE.DATACENTER.DOMAIN`. */

@@ -99,5 +99,17 @@ const namespaceFlags = {
   },
 } as const satisfies Flags;
 
+/** For commands whose objects belong to an admin partition in Consul Enterprise. */
+export const partitionFlags = {
+  partition: {
+    kind: "string",
+    initial: "",
+    placeholder: "name",
+    env: "CONSUL_PARTITION",
+    group: "request",
+    help: 'Consul Enterprise only: any partition but "default" is refused.',
+  },
+} as const satisfies Flags;
+
 export const clientAndServerFlags = { ...clientFlags, ...serverFlags } as const;
-export const allSharedFlags = { ...clientFlags, ...serverFlags, ...namespaceFlags } as const;
+export const allSharedFlags = { ...clientFlags, ...serverFlags, ...namespaceFlags, ...partitionFlags } as const;

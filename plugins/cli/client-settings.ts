@@ -23,6 +23,7 @@ export interface SharedFlagValues {
   readonly datacenter?: string;
   readonly stale?: boolean;
   readonly namespace?: string;
+  readonly partition?: string;
 }
 
 export interface ClientSettings {
@@ -84,6 +85,12 @@ export async function clientSettings(
   // Consul's client sends the namespace with every request, even for commands without the flag.
   const namespace = setting("namespace", "CONSUL_NAMESPACE");
   if (namespace !== "") query["ns"] = namespace;
+  // Some routes ignore a partition, and the command would then act on the default one.
+  const partition = setting("partition", "CONSUL_PARTITION");
+  if (partition !== "" && partition.toLowerCase() !== "default")
+    throw new CommandError(
+      `Proconsul does not support the partition "${partition}": partitions are a Consul Enterprise feature. Leave out -partition and CONSUL_PARTITION.`,
+    );
 
   const tls = await tlsSettings(context, setting, fail);
   return {

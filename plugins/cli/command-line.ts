@@ -19,7 +19,8 @@ import { children, entries, type Entry } from "./command-table.ts";
 import { commandHelp } from "./command-help.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
-import { envoyHelp, groupHelp, rootHelp, usageLine, withoutEnvoy } from "./help.ts";
+import { leftOutHelp, groupHelp, rootHelp, usageLine, leftOutMessage } from "./help.ts";
+import { leftOutFlagMessage } from "./left-out.ts";
 
 /** Runs the command and resolves with the exit code. All output has been written by then. */
 export async function runCommandLine(context: CliContext): Promise<number> {
@@ -122,7 +123,7 @@ async function explain(context: CliContext, words: readonly string[]): Promise<n
     return 0;
   }
   const { entry, args } = findEntry(names);
-  if (entry !== undefined && args.length === 0) return showHelp(context, entry);
+  if (entry !== undefined && (args.length === 0 || entry.does === "left-out")) return showHelp(context, entry);
   unknown(context, entry?.path ?? "", args[0] as string);
   return entry === undefined ? 127 : 1;
 }
@@ -138,8 +139,8 @@ async function helpOf(entry: Entry): Promise<string> {
       return rootHelp();
     case "group":
       return groupHelp(entry);
-    case "needs-envoy":
-      return envoyHelp(entry);
+    case "left-out":
+      return leftOutHelp(entry);
     default:
       return commandHelp(await entry.does());
   }
@@ -153,8 +154,8 @@ async function runEntry(context: CliContext, entry: Entry, args: readonly string
       if (args[0] !== undefined && !args[0].startsWith("-")) unknown(context, entry.path, args[0]);
       context.host.stderr(groupHelp(entry));
       return 1;
-    case "needs-envoy":
-      printError(context, withoutEnvoy(entry));
+    case "left-out":
+      printError(context, leftOutMessage(entry));
       return 1;
     default:
       return runCommand(context, entry, await entry.does(), args);
@@ -164,10 +165,7 @@ async function runEntry(context: CliContext, entry: Entry, args: readonly string
 async function runCommand(context: CliContext, entry: Entry, command: LoadedCommand, args: readonly string[]): Promise<number> {
   const parsed = parseFlags(command.flags, args, command.flagsAnywhere);
   if (parsed.kind !== "parsed") {
-    if (parsed.kind === "invalid") {
-      printError(context, parsed.message);
-      suggestFlag(context, command.flags, parsed.message);
-    }
+    if (parsed.kind === "invalid") printError(context, explainFlagError(entry, command.flags, parsed.message));
     context.host.stderr(usageLine(entry, command));
     return 1;
   }
@@ -191,10 +189,13 @@ function unknown(context: CliContext, path: string, word: string): void {
   printError(context, `${known} "${word}"${like === undefined ? "" : `. Did you mean "consul ${prefix}${like}"?`}`);
 }
 
-function suggestFlag(context: CliContext, flags: Flags, message: string): void {
-  const name = /^flag provided but not defined: -(.*)$/.exec(message)?.[1];
-  const like = name === undefined ? undefined : closestMatch(name, Object.keys(flags));
-  if (like !== undefined) printError(context, `Did you mean -${like}?`);
+function explainFlagError({ path }: Entry, flags: Flags, message: string): string {
+  const flag = /^flag provided but not defined: -(.*)$/.exec(message)?.[1];
+  if (flag === undefined) return message;
+  const leftOut = leftOutFlagMessage({ path, flag });
+  if (leftOut !== undefined) return `consul ${path} -${flag}: ${leftOut}`;
+  const like = closestMatch(flag, Object.keys(flags));
+  return like === undefined ? message : `${message}\nDid you mean -${like}?`;
 }
 
 /** A word with more differences than this is not considered a typing mistake. */

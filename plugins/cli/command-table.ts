@@ -1,16 +1,19 @@
 /**
- * All commands of Consul 1.8, and some of later versions. A command names its file, which is loaded
- * only when the command is called; otherwise every command would start slowly. The commands for
- * Envoy are listed too, so that they can say what to use instead.
+ * All commands of Consul 1.21, and our own. A command names its file, which is loaded only when the
+ * command is called; otherwise every command would start slowly. The commands that are left out are
+ * listed too, so that they can say what to use instead.
  */
 import type { LoadedCommand } from "./command.ts";
+import { leftOutCommands } from "./left-out.ts";
 
 export interface Entry {
   /** The words that call the command, such as "kv put". */
   readonly path: string;
   readonly synopsis: string;
   /** A "group" only contains other commands. "help" is handled in command-line.ts. */
-  readonly does: "group" | "help" | "needs-envoy" | (() => Promise<LoadedCommand>);
+  readonly does: "group" | "help" | "left-out" | (() => Promise<LoadedCommand>);
+  /** For a command that is left out: the missing feature, and what to use instead. */
+  readonly message?: string;
 }
 
 /** The headings of `consul help` with their commands, in order. */
@@ -35,7 +38,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
     ],
   },
   { title: "Services and data", commands: ["catalog", "services", "checks", "kv", "lock", "watch", "event", "exec"] },
-  { title: "Connect", commands: ["connect", "intention", "config"] },
+  { title: "Connect", commands: ["connect", "intention", "config", "peering", "resource"] },
   { title: "Security", commands: ["acl", "login", "logout", "keygen", "keyring", "tls"] },
   { title: "Other", commands: ["plugin", "version", "help"] },
 ];
@@ -65,6 +68,7 @@ const migrate = verbsOf(() => import("./commands/migrate.ts"));
 const role = verbsOf(() => import("./commands/acl-role.ts"));
 const services = verbsOf(() => import("./commands/services.ts"));
 const snapshot = verbsOf(() => import("./commands/snapshot.ts"));
+const snapshotFile = verbsOf(() => import("./commands/snapshot-inspect.ts"));
 const templatedPolicy = verbsOf(() => import("./commands/acl-templated-policy.ts"));
 const token = verbsOf(() => import("./commands/acl-token.ts"));
 
@@ -109,7 +113,11 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["acl token list", "List tokens", token("list")],
   ["acl token read", "Show a token", token("read")],
   ["acl token update", "Change a token", token("update")],
-  ["acl translate-rules", "Translate rules from before Consul 1.4", () => load(import("./commands/acl-translate-rules.ts"))],
+  [
+    "acl translate-rules",
+    "Translate rules from before Consul 1.4 (deprecated)",
+    () => load(import("./commands/acl-translate-rules.ts")),
+  ],
   ["agent", "Run an agent, server or client", () => load(import("./commands/agent.ts"))],
   ["catalog", "Nodes, services and datacenters the servers know", "group"],
   ["catalog datacenters", "List datacenters", catalog("datacenters")],
@@ -128,8 +136,6 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["connect ca", "The mesh's certificate authority", "group"],
   ["connect ca get-config", "Show the CA's configuration", connectCa("getConfig")],
   ["connect ca set-config", "Change the CA's configuration", connectCa("setConfig")],
-  ["connect envoy", "Run Envoy as a sidecar", "needs-envoy"],
-  ["connect envoy pipe-bootstrap", "Internal to connect envoy", "needs-envoy"],
   ["connect expose", "Open a service to the outside through a gateway", () => load(import("./commands/connect-expose.ts"))],
   ["connect proxy", "Run the built-in sidecar", () => load(import("./commands/connect-proxy.ts"))],
   ["console", "Serve the web UI for any cluster", () => load(import("./commands/console.ts"))],
@@ -200,7 +206,8 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["services dismiss", "Stop reporting a removed service as down", services("dismiss")],
   ["services register", "Add a service", services("register")],
   ["snapshot", "Backups of the servers' state", "group"],
-  ["snapshot inspect", "Describe a snapshot file", snapshot("inspect")],
+  ["snapshot decode", "Print the records of a snapshot file as JSON", snapshotFile("decode")],
+  ["snapshot inspect", "Describe a snapshot file", snapshotFile("inspect")],
   ["snapshot restore", "Replace the servers' state", snapshot("restore")],
   ["snapshot save", "Write the servers' state to a file", snapshot("save")],
   ["tls", "Certificates for agents", "group"],
@@ -217,9 +224,10 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
 ];
 
 /** All entries by path. */
-export const entries: ReadonlyMap<string, Entry> = new Map(
-  rows.map(([path, synopsis, does]): [string, Entry] => [path, { path, synopsis, does }]),
-);
+export const entries: ReadonlyMap<string, Entry> = new Map([
+  ...rows.map(([path, synopsis, does]): [string, Entry] => [path, { path, synopsis, does }]),
+  ...leftOutCommands.map(([path, synopsis, message]): [string, Entry] => [path, { path, synopsis, does: "left-out", message }]),
+]);
 
 /** Returns the entries directly below `path`. "" stands for the top level. */
 export function children(path: string): readonly Entry[] {
@@ -228,5 +236,5 @@ export function children(path: string): readonly Entry[] {
 }
 
 export function isRunnable(entry: Entry): boolean {
-  return entry.does !== "needs-envoy";
+  return entry.does !== "left-out";
 }

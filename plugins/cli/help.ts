@@ -18,6 +18,8 @@ export function rootHelp(): string {
     lines.push(title, "", ...listing(commands.map((name) => entries.get(name) as Entry)), "");
   }
   lines.push(
+    "  * left out",
+    "",
     "  consul help COMMAND   explains a command, with examples",
     "  consul -version       says what this program is",
     "",
@@ -44,13 +46,13 @@ export function groupHelp(group: Entry): string {
   ].join("\n");
 }
 
-/** The help for a command of Consul that needs Envoy. */
-export function envoyHelp(entry: Entry): string {
-  return `consul ${entry.path}: ${entry.synopsis}.\n\n  ${withoutEnvoy(entry)}\n`;
+/** The help for a command of Consul that is left out. */
+export function leftOutHelp(entry: Entry): string {
+  return `consul ${entry.path}: ${entry.synopsis}.\n\n  ${leftOutMessage(entry)}\n`;
 }
 
-export function withoutEnvoy(entry: Entry): string {
-  return `consul ${entry.path}: Proconsul does not configure Envoy (xDS). Use "consul connect proxy" instead.`;
+export function leftOutMessage(entry: Entry): string {
+  return `consul ${entry.path}: ${entry.message}`;
 }
 
 /** A short hint that is printed after an error in the flags. */

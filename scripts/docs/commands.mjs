@@ -34,7 +34,7 @@ function listing(entries) {
 }
 
 async function entryBlocks(entry, tables, shared) {
-  if (!tables.isRunnable(entry)) return fill(plain(tables.withoutEnvoy(entry)));
+  if (!tables.isRunnable(entry)) return fill(plain(tables.leftOutMessage(entry)));
   if (typeof entry.does !== "function") return `${plain(entry.synopsis)}.`;
   const command = await entry.does();
   const paragraphs = command.description.trim().split("\n\n");

@@ -26,7 +26,7 @@ role update -id=LAST -description=x -policy-name=global-management -service-iden
 role list -meta
 role update -id=LAST -name=r -no-merge -policy-name=q
 token create -accessor=${accessor} -policy-name=q -role-name=r -service-identity=web -node-identity=n:dc1 -expires-ttl=1h -meta
-token update -id=7475a56f -description=u -merge-policies -policy-id=global-management
+token update -id=7475a56f -description=u -merge-policies -merge-roles -policy-id=global-management
 token clone -id=7475a56f -description=twin
 token delete -id=LAST
 token delete -id=${accessor}
@@ -56,11 +56,12 @@ async function transcript(type: (words: readonly string[]) => ReturnType<typeof 
   for (const line of lines) {
     const { code, stdout, stderr } = await type(["acl", ...line.replace("LAST", last).split(" ")]);
     last = /^(?:Accessor)?ID: +(\S+)/.exec(stdout)?.[1] ?? last;
-    said.push(`$ ${line}\n${stdout}stderr: ${stderr}exit ${code}`.replace(chance, "…"));
+    said.push(`$ ${line}\n${stdout}stderr: ${stderr}exit ${code}`.replace(chance, "…").replace(onlyIn18, ""));
   }
   return said;
 }
 
+const onlyIn18 = /^Legacy: +false\n/gm;
 const chance = /\w{8}-[\w-]{27}|\w{64}|\d{4}-\d\d-\d\d [\d:.]+|(?<=Index"?: +)\d+/g;
 
 describe("`consul acl` compared with Consul's CLI", { skip: "missing" in peer && peer.missing }, () => {

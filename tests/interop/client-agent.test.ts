@@ -8,6 +8,7 @@ import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
@@ -73,7 +74,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
           const asTheirs = await run(consul, ["members"], { env: { CONSUL_HTTP_ADDR: `${agent.address}:8500` } });
           return [(await agent.consul(["members"])).stdout, asTheirs.stdout] as const;
         },
-        ([our, their]) => expected.test(our) && their === our,
+        ([our, their]) => expected.test(our) && withoutChangesSince18(their) === withoutChangesSince18(our),
       );
   });
 
@@ -174,7 +175,7 @@ describe("our client agent under three real Consul servers", { skip }, () => {
   it("a Proconsul client forwards snapshot save and restore to Consul servers", async () => {
     const file = join(folder, "backup.snap");
     assert.match((await theirs("snapshot", "save", file)).stdout, /^Saved and verified snapshot to index \d+\n$/);
-    assert.match((await client.consul(["snapshot", "inspect", file])).stdout, /^ID {11}\d+-\d+-\d+\n/);
+    assert.match((await client.consul(["snapshot", "inspect", file])).stdout, /^ ID {11}\d+-\d+-\d+\n/);
     assert.equal((await client.request("DELETE", "/v1/kv/a")).status, 200);
     assert.equal((await theirs("snapshot", "restore", file)).stdout, "Restored snapshot\n");
     assert.equal((await server().request("GET", "/v1/kv/a?raw")).body, "9");

@@ -52,6 +52,13 @@ describe("consul debug", () => {
     assert.match((await agent.consul([...oneSecond, `-output=${output}`])).stderr, /output file already exists/);
   });
 
+  for (const target of ["members", "cluster"])
+    it(`\`consul debug -capture=${target}\` records the members`, async () => {
+      const output = join(temporaryFolder(), "debug");
+      const { stderr } = await agent.consul(["debug", `-capture=${target}`, "-archive=false", `-output=${output}`]);
+      assert.ok(readdirSync(output).includes("members.json"), stderr);
+    });
+
   it("`consul debug` saves what it has captured when interrupted by SIGINT", async () => {
     const output = join(temporaryFolder(), "report");
     const child = spawn(consulPath, [

@@ -64,13 +64,20 @@ describe("consul snapshot", () => {
     }
   });
 
+  it("`consul snapshot save -append-filename` adds the version and the datacenter before the extension", async () => {
+    const saved = await agent.consul(["snapshot", "save", "-append-filename=dc,version", join(folder, "a.b.snap")]);
+    assert.equal(saved.stderr, "");
+    const { stdout, stderr } = await agent.consul(["snapshot", "decode", join(folder, "a.b-1.21.4-dc1.snap")]);
+    assert.match(stdout, /"Key":"a",.*"Value":"MQ=="\},"Type":"KVS"\}\n/, stderr);
+  });
+
   it("`consul snapshot inspect` prints the metadata of Proconsul and Consul snapshots", async () => {
     const own = await agent.consul(["snapshot", "inspect", file]);
-    assert.match(own.stdout, /^ID {11}\d+-\d+-\d{13}\nSize {9}\d{6,}\nIndex {8}\d+\nTerm {9}\d+\nVersion {6}1\n\n$/, own.stderr);
+    assert.match(own.stdout, /^ ID {11}\d+-\d+-\d{13}\n Size {9}\d{6,}\n.*\n KVS +41 +1\.3MB\n/s, own.stderr);
     const consuls = await agent.consul(["snapshot", "inspect", join(root, "tests/vectors/consul-snapshot.snap")]);
     assert.equal(
-      consuls.stdout,
-      "ID           2-13-1795185812683\nSize         5020\nIndex        13\nTerm         2\nVersion      1\n\n",
+      consuls.stdout.split("\n\n")[0],
+      " ID           2-13-1795185812683\n Size         5020\n Index        13\n Term         2\n Version      1",
     );
   });
 
@@ -117,7 +124,7 @@ describe("consul snapshot", () => {
     try {
       assert.equal((await fresh.consul(["snapshot", "restore", file])).code, 0);
       const inspected = (await fresh.consul(["snapshot", "inspect", file])).stdout;
-      const index = Number(/^Index +(\d+)$/m.exec(inspected)?.[1]);
+      const index = Number(/^ Index +(\d+)$/m.exec(inspected)?.[1]);
       await fresh.request("PUT", "/v1/kv/new", "1");
       const [{ ModifyIndex }] = (await fresh.json("/v1/kv/new")) as [{ ModifyIndex: number }];
       assert.ok(ModifyIndex > index, `${ModifyIndex} is not above ${index}`);

@@ -9,7 +9,7 @@ export interface FakeHostOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
   /** Maps paths to content. A directory exists when there is something in it. */
-  readonly files?: Readonly<Record<string, string>>;
+  readonly files?: Readonly<Record<string, string | Bytes>>;
 }
 
 /** A host whose output can be read back. Signals never arrive, and `exit` throws. */
@@ -27,7 +27,9 @@ export class FakeHost implements Host {
     this.argv = options.argv ?? [];
     this.env = options.env ?? {};
     this.#stdin = utf8(options.stdin ?? "");
-    this.#files = new Map(Object.entries(options.files ?? {}).map(([path, content]) => [path, utf8(content)]));
+    this.#files = new Map(
+      Object.entries(options.files ?? {}).map(([path, content]) => [path, typeof content === "string" ? utf8(content) : content]),
+    );
   }
 
   get written(): { readonly stdout: string; readonly stderr: string; readonly stdoutBytes: Bytes } {

@@ -36,7 +36,7 @@ const member = `(?:${members.join("|")})`;
 const changedMembers = new RegExp(`${member},${space}|,${space}${member}(?=${space}\\})`, "g");
 const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+|(?<=\nX-Consul-Contenthash: )\w+/gi;
 /** In the tables of commands. */
-const changedCells = /,ft_si=1/g;
+const changedCells = /,ft_si=1|ap=default,|Partition {2}(?=Segment)|default {4}(?=<all>|<default>)/g;
 
 /** The built-in records, the texts about intentions, and the Go types that errors name. */
 const changedTexts: readonly (readonly [RegExp, string])[] = [

@@ -38,7 +38,7 @@ describe("consul agent -dev", () => {
     const { stdout, code } = await agent.consul(["members"]);
     assert.match(
       stdout,
-      /^Node {3,}Address {10,}Status {2}Type {4}Build {3}Protocol {2}DC {3}Segment\narmon {2}127\.0\.0\.1:\d+ {2}alive {3}server {2}1\.21\.4 {2}2 {9}dc1 {2}<all>\n$/,
+      /^Node {3,}Address {10,}Status {2}Type {4}Build {3}Protocol {2}DC {3}Partition {2}Segment\narmon {2}127\.0\.0\.1:\d+ {2}alive {3}server {2}1\.21\.4 {2}2 {9}dc1 {2}default {4}<all>\n$/,
     );
     assert.equal(code, 0);
   });
@@ -47,7 +47,7 @@ describe("consul agent -dev", () => {
     const { stdout } = await agent.consul(["members", "-detailed"]);
     assert.match(
       stdout,
-      /acls=0,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
+      /acls=0,ap=default,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
     );
   });
 

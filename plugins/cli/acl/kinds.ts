@@ -20,21 +20,25 @@ export const tokenDescriptor: AclKindDescriptor = {
   key: "AccessorID",
   builtIn: new Map([["anonymous", anonymousToken.accessor]]),
   show: (token, withMeta) => [...tokenLines(token, withMeta), ""],
-  // A list is often shown to others, so it leaves the secrets out.
-  showInList: ({ SecretID: _, ...token }, withMeta, at) => [
-    ...(at > 0 ? [""] : []),
-    ...tokenLines({ Legacy: false, ...token }, withMeta),
-  ],
+  showInList: (token, withMeta, at) => [...(at > 0 ? [""] : []), ...tokenLines(token, withMeta)],
 };
 
 function tokenLines(token: Fields, withMeta: boolean): readonly string[] {
   const { AccessorID, SecretID, Description = "", Local = false, AuthMethod, CreateTime, ExpirationTime, Legacy } = token;
   const origin = {
-    "Auth Method": AuthMethod || undefined,
+    "Auth Method": AuthMethod ? `${AuthMethod} (Namespace: )` : undefined,
     "Create Time": goTime(CreateTime),
     "Expiration Time": goTime(ExpirationTime),
   };
-  const values = { AccessorID, SecretID, Description, Local, ...origin, Legacy, ...hashAndIndexFields(token, withMeta) };
+  const values = {
+    AccessorID,
+    SecretID,
+    Description,
+    Local,
+    ...origin,
+    Legacy: Legacy || undefined,
+    ...hashAndIndexFields(token, withMeta),
+  };
   return [
     ...labelledLines(widths.token, values),
     ...grantLines(token),
@@ -98,14 +102,15 @@ export const bindingRuleDescriptor: AclKindDescriptor = {
   word: "binding-rule",
   plural: "binding-rules",
   key: "ID",
-  show: (rule, withMeta) => [...head(rule, false, "ID"), ...ruleLines(rule, withMeta), ""],
-  showInList: (rule, withMeta) => indentedBlock(rule["ID"], ruleLines(rule, withMeta)),
+  show: (rule, withMeta) => [...head(rule, false, "ID"), ...ruleLines(rule, withMeta, "     "), ""],
+  showInList: (rule, withMeta) => indentedBlock(rule["ID"], ruleLines(rule, withMeta, "   ")),
 };
 
-function ruleLines(rule: Fields, withMeta: boolean): readonly string[] {
-  const variables = Object.values(fieldsOf(rule["BindVars"])).map((name) => `Name: ${name}`);
+function ruleLines(rule: Fields, withMeta: boolean, variableIndent: string): readonly string[] {
+  const [name] = Object.values(fieldsOf(rule["BindVars"]));
   return [
-    ...head(rule, withMeta, "AuthMethod", "Description", "BindType", "BindName", "Selector"),
-    ...indentedBlock("BindVars", variables),
+    ...head(rule, false, "AuthMethod", "Description", "BindType", "BindName"),
+    ...(name ? ["BindVars:".padEnd(widths.usual), `${variableIndent}- Name: ${name}`] : []),
+    ...head(rule, withMeta, "Selector"),
   ];
 }

@@ -44,8 +44,11 @@ export const commands = {
       },
       flags: {
         ...flags,
-        "from-token": textFlag("Translate the rules of this token from before Consul 1.4: its AccessorID, @file, or -.", "id"),
-        "token-secret": switchFlag("-from-token gives the SecretID."),
+        "from-token": textFlag(
+          "Translate the rules of this token from before Consul 1.4: its AccessorID, @file, or -. Such tokens and this flag are deprecated.",
+          "id",
+        ),
+        "token-secret": switchFlag("-from-token gives the SecretID. This flag is deprecated."),
       },
     },
     async (call) => {
@@ -66,7 +69,12 @@ export const commands = {
       flags: { ...chooser.flags, ...flags, ...noMergeFlag },
       find: chooser.find,
     },
-    async (call) => fieldsToUpdate(call.flags, await fields(call)),
+    async (call) => ({
+      // An empty value that is given counts: empty rules take all permissions away.
+      ...(call.given.has("rules") && { Rules: "" }),
+      ...(call.given.has("description") && { Description: "" }),
+      ...fieldsToUpdate(call.flags, await fields(call)),
+    }),
   ),
   delete: defineDeleteCommand(policyDescriptor, chooser, "Tokens and roles that link to it lose its rules."),
   list: defineListCommand(policyDescriptor, {}),

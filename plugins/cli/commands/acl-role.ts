@@ -31,7 +31,7 @@ export const commands = {
       const sources = await grantListsOf(call);
       if (Object.keys(sources).length === 0)
         throw new CommandError(
-          "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once",
+          "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, -node-identity, -templated-policy-file or -templated-policy at least once",
         );
       return { Name: call.flags.name, Description: call.flags.description, ...sources };
     },

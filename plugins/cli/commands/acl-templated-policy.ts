@@ -28,7 +28,7 @@ export const commands = {
     { description: "Lists the names of the templated policies.", examples: { "List them": "" }, flags: {} },
     async ({ api, print }) => {
       const all = await orFail("Failed to retrieve the templated policies list", api.getJson("/v1/acl/templated-policies"));
-      return print(all, () => Object.keys(fieldsOf(all)).sort());
+      return print(all, () => [...Object.keys(fieldsOf(all)).sort(), ""]);
     },
   ),
   read: aclCommand(

@@ -58,7 +58,7 @@ const create = defineCreateCommand(
     const sources = await grantListsOf(call);
     if (Object.keys(sources).length === 0)
       throw new CommandError(
-        "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, or -node-identity at least once",
+        "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, -node-identity, -templated-policy, or -templated-policy-file at least once",
       );
     const ExpirationTTL = ttl === 0 ? "" : formatDuration(ttl);
     return {
@@ -119,7 +119,9 @@ const updateFlags = {
   "append-role-id": listFlag("Add this role.", "id"),
   "append-service-identity": listFlag("Add this service identity.", "service[:dc,dc]"),
   "append-node-identity": listFlag("Add this node identity.", "node:dc"),
-  "upgrade-legacy": switchFlag("Remove the rules that a token from before Consul 1.4 has inside."),
+  "upgrade-legacy": switchFlag(
+    "Remove the rules that a token from before Consul 1.4 has inside. Such tokens and this flag are deprecated.",
+  ),
   "merge-policies": switchFlag("Keep the present policies."),
   "merge-roles": switchFlag("Keep the present roles."),
   "merge-service-identities": switchFlag("Keep the present service identities."),
@@ -145,12 +147,12 @@ async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promi
   const names = ["policy-name", "policy-id", "role-name", "role-id", "service-identity", "node-identity"] as const;
   const joined = Object.fromEntries(names.map((name) => [name, [...flags[name], ...flags[`append-${name}`]]]));
   const sources = await grantListsOf({ ...call, flags: { ...flags, ...joined } });
-  // A script for Consul 1.8 takes permissions away by leaving them out, and must still do so.
-  const keepsUnnamed = ["accessor-id", "append-", "replace-"].some(has);
+  // Scripts for Consul take identities away by stating the permissions without them.
+  const keepsUnnamed = (list: string) => !(list.endsWith("Identities") && names.some((name) => given.has(name)));
   return {
     ...withoutEmpty({ Description: flags.description }),
     ...(flags["upgrade-legacy"] && { Rules: "" }),
-    ...updateGrantLists(before, sources, (list) => extended[list] || (keepsUnnamed && !(list in sources))),
+    ...updateGrantLists(before, sources, (list) => extended[list] || (keepsUnnamed(list) && !(list in sources))),
   };
 }
 
@@ -159,10 +161,10 @@ const update = defineUpdateCommand(
   {
     description: `
 Changes the permissions or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
--append-policy-name extends it. Lists that no flag names are kept.
+-append-policy-name extends it. Policies, roles and templated policies that no flag names are kept.
 
-A command with only the flags of Consul 1.8, which has -id, acts as it does there: it empties the lists that it neither
-names nor keeps with -merge-….`,
+A command with -policy-…, -role-…, -service-identity or -node-identity removes the identities that it does not name, as in
+Consul. -merge-service-identities and -merge-node-identities keep them.`,
     examples: { "Add a policy": `${chooser.example} -append-policy-name=readers` },
     flags: updateFlags,
     find: chooser.find,

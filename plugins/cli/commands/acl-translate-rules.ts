@@ -9,7 +9,8 @@ import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul acl translate-rules [options] TRANSLATE",
-  description: "Translates rules from before Consul 1.4. TRANSLATE is the text itself, @file, or - for standard input.",
+  description:
+    "Translates rules from before Consul 1.4. TRANSLATE is the text itself, @file, or - for standard input. Such rules and this command are deprecated.",
   examples: [
     { purpose: "Translate a file", line: "consul acl translate-rules @rules.hcl" },
     { purpose: "Translate the rules of a token", line: "consul acl translate-rules -token-accessor 429cd746" },

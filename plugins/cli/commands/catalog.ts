@@ -1,6 +1,6 @@
 /** `consul catalog`: lists datacenters, nodes and services. */
 import { openApi } from "../api/api.ts";
-import { allSharedFlags, clientAndServerFlags } from "../client-flags.ts";
+import { allSharedFlags, clientAndServerFlags, partitionFlags } from "../client-flags.ts";
 import { printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { formatRecord, formatTable } from "../table.ts";
@@ -36,6 +36,7 @@ const nodes = defineCommand({
     "node-meta": { kind: "map", placeholder: "key=value", help: "Only nodes with this metadata. May be given several times." },
     service: textFlag("Only nodes that run this service: one row for each instance.", "name"),
     ...clientAndServerFlags,
+    ...partitionFlags,
   },
   async run(call) {
     const { context, flags } = call;

@@ -7,7 +7,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject, type JsonObject } from "../../../core/types/json.ts";
 import { openApi, parseJsonBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { type FlagValues, switchFlag, textFlag } from "../flags.ts";
@@ -19,7 +19,7 @@ const casFlags = {
   "modify-index": {
     kind: "uint",
     initial: 0n,
-    help: "The index that -cas compares. `consul config read` shows it as ModifyIndex. 0 stands for no entry.",
+    help: "The index that -cas compares. `consul config read` shows it as ModifyIndex. In a write, 0 stands for no entry.",
   },
 } as const;
 
@@ -42,6 +42,8 @@ const write = defineCommand({
     if (!(await orFail(`Error writing config entry ${path}`, written)))
       throw new CommandError(`Config entry not updated: ${path}`);
     printLine(context, `Config entry written: ${path}`);
+    if (entry["MutualTLSMode"] === "permissive" || entry["AllowEnablingPermissiveMutualTLS"] === true)
+      printError(context, "WARNING: with MutualTLSMode=permissive, Envoy accepts traffic without mutual TLS. Prefer strict.");
     return 0;
   },
 });
@@ -93,6 +95,8 @@ const remove = defineCommand({
   async run(call) {
     const { context, flags } = call;
     if (flags.filename && (flags.kind || flags.name)) throw new CommandError("Cannot specify -filename with -kind or -name");
+    if (flags.cas && flags["modify-index"] === 0n)
+      throw new CommandError("Must specify a -modify-index greater than 0 with -cas");
     const path = flags.filename === "" ? pathOf(flags) : (await readEntry(context, flags.filename)).path;
     const api = await openApi(call);
     const deleted = api.delete(`/v1/config/${path}`, conditionOf(flags)).then(parseJsonBody);

@@ -46,7 +46,8 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (interval < intervalMin) throw new CommandError(`${invalid}: interval must be at least ${formatDuration(intervalMin)}`);
   if (duration < interval)
     throw new CommandError(`${invalid}: duration (${Duration}) must be longer than interval (${Interval})`);
-  const targets = flags.capture.length > 0 ? flags.capture : allTargets;
+  // "cluster" is the name of Consul 1.8, which later versions still accept.
+  const targets = flags.capture.length > 0 ? flags.capture.map((name) => (name === "cluster" ? "members" : name)) : allTargets;
   const unknown = targets.find((target) => !allTargets.includes(target));
   if (unknown !== undefined) throw new CommandError(`${invalid}: target not found: ${unknown}`);
   const path = (flags.output || `consul-debug-${Math.floor(context.clock.wall() / 1000)}`) + (flags.archive ? ".tar.gz" : "");

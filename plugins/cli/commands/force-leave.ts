@@ -1,6 +1,6 @@
 /** `consul force-leave`: marks a failed member as having left. */
 import { openApi } from "../api/api.ts";
-import { clientFlags } from "../client-flags.ts";
+import { clientFlags, partitionFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail } from "../command.ts";
 import { switchFlag } from "../flags.ts";
 
@@ -14,14 +14,17 @@ stays. In the pool of all datacenters, names are "node.datacenter".`,
   examples: [{ purpose: "Give up a broken machine", line: "consul force-leave worker-07" }],
   flags: {
     prune: switchFlag("Also remove it from the list of members at once."),
+    wan: switchFlag("Act only in the pool of all datacenters. Servers only."),
     ...clientFlags,
+    ...partitionFlags,
   },
   async run(call) {
     const [name, ...rest] = call.args;
     if (name === undefined || rest.length > 0)
       throw new CommandError(`A single node name must be specified to force leave.\n\nUsage: ${usage}\n`);
     const api = await openApi(call);
-    await orFail("Error force leaving", api.put(`/v1/agent/force-leave/${name}`, call.flags.prune ? { prune: "1" } : {}));
+    const query = { ...(call.flags.prune && { prune: "1" }), ...(call.flags.wan && { wan: "1" }) };
+    await orFail("Error force leaving", api.put(`/v1/agent/force-leave/${name}`, query));
     return 0;
   },
 });

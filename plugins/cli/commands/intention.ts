@@ -15,11 +15,11 @@ import {
   intentionsPath,
   sourceAndDestinationText,
 } from "../api/intentions.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
+import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
 import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
 import { parseJson } from "../../../core/go/json.ts";
-import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { readDataArgument } from "../data-argument.ts";
@@ -35,7 +35,7 @@ const check = defineCommand({
 Tells whether the service SRC may connect to the service DST. The exit code is 0 if it may, 1 if it may not, and 2 if there
 is no answer.`,
   examples: [{ purpose: "Ask whether web may connect to db", line: "consul intention check web db" }],
-  flags: clientAndServerFlags,
+  flags: allSharedFlags,
   async run(call) {
     const [source = "", destination = ""] = call.args;
     try {
@@ -60,7 +60,7 @@ const flags = {
   file: switchFlag('The arguments are JSON files with one intention each; "-" is standard input.'),
   meta: { kind: "map", placeholder: "key=value", help: "Metadata. May be given several times." },
   replace: switchFlag("Replace an intention between the same services, with all its fields."),
-  ...clientAndServerFlags,
+  ...allSharedFlags,
 } as const;
 
 const create = defineCommand({
@@ -104,7 +104,7 @@ function fromArguments({ flags, args }: CreateCall): ApiIntention {
   if (args.length !== 2) throw new CommandError("Error: Must specify two arguments: source and destination");
   const end = (side: Side, given = "") => {
     const parsed = parseEnd(given);
-    if (parsed === undefined) throw new CommandError(`Error: Invalid intention ${side}: target can contain at most one '/'`);
+    if (parsed === undefined) throw new CommandError(`Error: Invalid intention ${side}: give NAME, or default/default/NAME`);
     return parsed;
   };
   const ends = endsToWireFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
@@ -124,11 +124,13 @@ const remove = defineCommand({
   usage: "consul intention delete [options] SRC DST | ID",
   description: "Deletes an intention. A less exact one decides from then on, or else the default.",
   examples: [{ purpose: "Delete the intention from web to db", line: "consul intention delete web db" }],
-  flags: clientAndServerFlags,
+  flags: allSharedFlags,
   async run(call) {
     const api = await openApi(call);
-    // Consul says "reading" here, too.
-    await orFail("Error reading the intention", api.delete(...(await endpointFromArguments(api, call.args))));
+    await orFail(
+      "Error deleting the intention",
+      api.delete(...(await endpointFromArguments(api, call.args, { mayBeMissing: true }))),
+    );
     printLine(call.context, "Intention deleted.");
     return 0;
   },
@@ -138,22 +140,23 @@ const get = defineCommand({
   usage: "consul intention get [options] SRC DST | ID",
   description: "Shows the intention that has exactly these names, or this ID.",
   examples: [{ purpose: "Show the intention from web to db", line: "consul intention get web db" }],
-  flags: clientAndServerFlags,
+  flags: allSharedFlags,
   async run(call) {
     const api = await openApi(call);
     const found = await orFail("Error reading the intention", api.getJson(...(await endpointFromArguments(api, call.args))));
     const { source, destination, action, id, fields } = intentionFrom(found);
-    const { Description, Meta, CreatedAt } = fields;
+    const { Description, Meta, CreatedAt, Permissions } = fields;
     const rows = [
       ["Source:", intentionEndText(source)],
       ["Destination:", intentionEndText(destination)],
-      ["Action:", action],
+      ...(Permissions ? [] : [["Action:", action]]),
       ...(id ? [["ID:", id]] : []),
       ...(Description ? [["Description:", String(Description)]] : []),
       ...Object.entries(fieldsOf(Meta)).map(([key, value]) => [`Meta[${key}]:`, String(value)]),
       ...(CreatedAt ? [["Created At:", rfc850(Date.parse(String(CreatedAt)), call.context.clock.zone ?? utc)]] : []),
     ];
     printLine(call.context, formatTable(rows));
+    if (Permissions) printLine(call.context, `Permissions:\n${indentJson(jsonInInsertionOrder(Permissions), "  ")}`);
     return 0;
   },
 });
@@ -172,7 +175,7 @@ const list = defineCommand({
   usage: "consul intention list [options]",
   description: "Lists the intentions in order of precedence. The exit code is 2 if there are none.",
   examples: [{ purpose: "List all intentions", line: "consul intention list" }],
-  flags: clientAndServerFlags,
+  flags: allSharedFlags,
   async run(call) {
     refuseArguments(call.args);
     const api = await openApi(call);
@@ -200,7 +203,7 @@ const match = defineCommand({
   flags: {
     destination: switchFlag("The service is the destination. This is the default."),
     source: switchFlag("The service is the source."),
-    ...clientAndServerFlags,
+    ...allSharedFlags,
   },
   async run(call) {
     const { context, flags, args } = call;

@@ -3,7 +3,7 @@ import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { rejectJoinCodeAsAddress } from "../../../core/acl/join-code.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
-import { clientFlags } from "../client-flags.ts";
+import { clientFlags, partitionFlags } from "../client-flags.ts";
 import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
 import { joinDiscoveryArguments, hasProviderKey, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";
@@ -12,6 +12,7 @@ const flags = {
   wan: switchFlag("Join the pool of servers of all datacenters. Servers only."),
   ...pluginFlags,
   ...clientFlags,
+  ...partitionFlags,
 } as const;
 
 const usage = "consul join [options] address ...";

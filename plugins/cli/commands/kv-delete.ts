@@ -30,7 +30,8 @@ deletes "foobar", while "foo/" does not.`,
     const key = keyArgument(args);
     const index = flags["modify-index"];
     if (key === "" && !flags.recurse) throw new CommandError("Error! Missing KEY argument");
-    if (flags.cas && index === 0n) throw new CommandError("Must specify -modify-index with -cas!");
+    if (flags.cas && index === 0n)
+      throw new CommandError("Cannot delete a key that does not exist. Provide a -modify-index greater than 0.");
     if (!flags.cas && index !== 0n) throw new CommandError("Cannot specify -modify-index without -cas!");
     if (flags.recurse && flags.cas) throw new CommandError("Cannot specify both -cas and -recurse!");
 

@@ -13,7 +13,7 @@ export const command = defineCommand({
 Prints the value stored at a key, followed by a newline. A key that does not exist is an error.
 
 With -recurse the argument is a prefix and may be left out. -keys lists names like a directory: those with a separator
-beyond the prefix are shown once, cut after it.`,
+beyond the prefix are shown once, cut after it. -keys with -recurse lists all names in full.`,
   examples: [
     { purpose: "Read a value", line: "consul kv get redis/config/connections" },
     { purpose: "See its indexes and who holds its lock", line: "consul kv get -detailed redis/config/connections" },
@@ -39,8 +39,8 @@ beyond the prefix are shown once, cut after it.`,
     if (given === "" && !flags.recurse && !flags.keys) throw new CommandError("Error! Missing KEY argument");
     const api = await openApi(call);
 
-    if (flags.keys) {
-      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.separator)))
+    if (flags.keys && !(flags.recurse && flags.detailed)) {
+      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.recurse ? "" : flags.separator)))
         printLine(context, name);
       return 0;
     }
@@ -51,7 +51,9 @@ beyond the prefix are shown once, cut after it.`,
       pairs.forEach((pair, at) => {
         // Values may be binary data, so their bytes are written unchanged.
         if (flags.detailed)
-          context.host.stdout(concat([details(pair, shown(pair.value)), utf8(at < pairs.length - 1 ? "\n\n" : "\n")]));
+          context.host.stdout(
+            concat([details(pair, flags.keys ? undefined : shown(pair.value)), utf8(at < pairs.length - 1 ? "\n\n" : "\n")]),
+          );
         else context.host.stdout(concat([utf8(`${pair.key}:`), shown(pair.value), utf8("\n")]));
       });
       return 0;
@@ -82,9 +84,9 @@ async function readOne(api: Api, key: string): Promise<readonly KvPair[]> {
 
 /**
  * Formats all fields of a pair. The value's bytes stay unchanged. If the value is empty, the line
- * ends right after its label.
+ * ends right after its label. Without a value, the line is empty.
  */
-function details(pair: KvPair, value: Bytes): Bytes {
+function details(pair: KvPair, value: Bytes | undefined): Bytes {
   const lines = formatRecord([
     ["CreateIndex", String(pair.createIndex)],
     ["Flags", String(pair.flags)],
@@ -94,5 +96,6 @@ function details(pair: KvPair, value: Bytes): Bytes {
     ["Session", pair.session === "" ? "-" : pair.session],
     ["Value", ""],
   ]);
+  if (value === undefined) return utf8(lines.replace(/Value +$/, ""));
   return value.length === 0 ? utf8(lines.trimEnd()) : concat([utf8(lines), value]);
 }

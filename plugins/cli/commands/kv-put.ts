@@ -20,6 +20,7 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
     { purpose: "Store a value", line: "consul kv put redis/config/connections 5" },
     { purpose: "Store a file", line: "consul kv put redis/config/password @password.txt" },
     { purpose: "Store what a command prints", line: "date | consul kv put redis/config/updated -" },
+    { purpose: "Create a key only if it is missing", line: "consul kv put -cas -modify-index=0 redis/config/port 6379" },
     {
       purpose: "Change a value unless someone else did first",
       line: "consul kv put -cas -modify-index=844 redis/config/connections 6",
@@ -33,7 +34,7 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
     "modify-index": {
       kind: "uint",
       initial: 0n,
-      help: "The index that -cas compares. `consul kv get -detailed` shows it as ModifyIndex.",
+      help: "The index that -cas compares. `consul kv get -detailed` shows it as ModifyIndex. 0 stands for no key.",
     },
     release: switchFlag("Give up the key's lock, held by -session."),
     session: textFlag("The session that -acquire and -release are about.", "id"),
@@ -55,7 +56,6 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
     }
     if ((flags.acquire || flags.release) && flags.session === "")
       throw new CommandError("Error! Missing -session (required with -acquire and -release)");
-    if (flags.cas && flags["modify-index"] === 0n) throw new CommandError("Must specify -modify-index with -cas!");
 
     const api = await openApi(call);
     const query = flags.flags === 0n ? {} : { flags: String(flags.flags) };
@@ -64,7 +64,8 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
         `Error! Did not write to ${key}`,
         writePair(api, key, data, { ...query, cas: String(flags["modify-index"]) }),
       );
-      if (!written) throw new CommandError(`Error! Did not write to ${key}: CAS failed`);
+      const reason = flags["modify-index"] === 0n ? "CAS performed with index=0 and key already exists." : "CAS failed";
+      if (!written) throw new CommandError(`Error! Did not write to ${key}: ${reason}`);
       printLine(context, `Success! Data written to: ${key}`);
       return 0;
     }

@@ -1,7 +1,7 @@
 /** `consul members`: lists the members of the gossip pool as the agent sees them. */
 import { formatAddress } from "../../../core/ports/net.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { clientFlags } from "../client-flags.ts";
+import { clientFlags, partitionFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
@@ -33,6 +33,7 @@ const flags = {
   },
   wan: switchFlag("The pool of servers of all datacenters, asked of a server."),
   ...clientFlags,
+  ...partitionFlags,
 } as const;
 
 export const command = defineCommand({
@@ -87,7 +88,10 @@ async function run(call: Call<typeof flags>): Promise<number> {
   }
   const rows = members.map(rowOf);
   const segment = (row: Row): string => row.tags["segment"] ?? "";
-  rows.sort((left, right) => compare(segment(left), segment(right)) || compare(left.name, right.name));
+  const rank = (row: Row): number => (row.tags["role"] === "consul" ? 0 : 1);
+  rows.sort(
+    (left, right) => rank(left) - rank(right) || compare(segment(left), segment(right)) || compare(left.name, right.name),
+  );
   printLine(context, formatTable(flags.detailed ? detailed(rows) : standard(rows)));
   return 0;
 }
@@ -105,6 +109,7 @@ function rowOf(json: ExactJson): Row {
   const tags: Record<string, string> = {};
   if (isObject(member["Tags"])) for (const [key, value] of Object.entries(member["Tags"])) tags[key] = String(value);
   if ((tags["segment"] ?? "") === "") tags["segment"] = tags["role"] === "consul" ? "<all>" : "<default>";
+  tags["ap"] ||= "default";
   const host = String(member["Addr"] ?? "");
   const port = Number(member["Port"] ?? 0);
   return {
@@ -118,12 +123,12 @@ function rowOf(json: ExactJson): Row {
 function standard(rows: readonly Row[]): string[][] {
   const lines = rows.map(({ name, address, status, tags }) => {
     const type = tags["role"] === "node" ? "client" : tags["role"] === "consul" ? "server" : undefined;
-    if (type === undefined) return [name, address, status, "unknown", "", "", "", ""];
+    if (type === undefined) return [name, address, status, "unknown", "", "", "", "", ""];
     // The tag has the form "1.8.7:COMMIT"; the commit may be missing.
     const build = tags["build"] === undefined || tags["build"] === "" ? "< 0.3" : (tags["build"].split(":")[0] as string);
-    return [name, address, status, type, build, tags["vsn"] ?? "", tags["dc"] ?? "", tags["segment"] ?? ""];
+    return [name, address, status, type, build, tags["vsn"] ?? "", tags["dc"] ?? "", tags["ap"] ?? "", tags["segment"] ?? ""];
   });
-  return [["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"], ...lines];
+  return [["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Partition", "Segment"], ...lines];
 }
 
 function detailed(rows: readonly Row[]): string[][] {

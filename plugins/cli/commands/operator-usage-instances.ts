@@ -9,7 +9,7 @@ import { fieldsOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul operator usage instances [options]",
-  description: "Counts the services of a datacenter and their instances.",
+  description: "Counts the nodes and services of a datacenter, and their instances.",
   examples: [{ purpose: "Count everywhere", line: "consul operator usage instances -all-datacenters" }],
   flags: {
     "all-datacenters": switchFlag("Count in all known datacenters."),
@@ -31,6 +31,7 @@ export const command = defineCommand({
       for (const { datacenter, billable } of usages) printLine(context, `${datacenter} Billable Service Instances: ${billable}`);
       printLine(context, "\nBillable Services");
       printLine(context, `${billableTable(usages, everywhere)}\n`);
+      printLine(context, `\nNodes\n${nodeTable(usages)}\n\n`);
     }
     if (!flags.billable) {
       printLine(context, "Connect Services");
@@ -43,6 +44,7 @@ export const command = defineCommand({
 /** The counts of one datacenter. */
 interface Usage {
   readonly datacenter: string;
+  readonly nodes: number;
   readonly services: number;
   readonly billable: number;
   readonly mesh: readonly (readonly [kind: string, instances: number])[];
@@ -55,6 +57,7 @@ function usagesOf(response: ExactJson): readonly Usage[] {
     const mesh = Object.entries(fieldsOf(usage["ConnectServiceInstances"]));
     return {
       datacenter,
+      nodes: Number(usage["Nodes"] ?? 0),
       services: Number(usage["Services"] ?? 0),
       billable: Number(usage["BillableServiceInstances"] ?? 0),
       mesh: mesh.map(([kind, instances]) => [kind, Number(instances)]),
@@ -70,6 +73,17 @@ function billableTable(usages: readonly Usage[], everywhere: boolean): string {
     String(sum(usages.map(({ billable }) => billable))),
   ];
   return counted(["Datacenter", "Services", "Service instances"], rows, total, everywhere);
+}
+
+/** Consul's heading ends with two empty cells. */
+function nodeTable(usages: readonly Usage[]): string {
+  const rows = usages.map(({ datacenter, nodes }) => [datacenter, String(nodes)]);
+  return formatRecord([
+    ["Datacenter", "Count", "", ""],
+    ...rows,
+    ["", ""],
+    ["Total", String(sum(usages.map(({ nodes }) => nodes)))],
+  ]);
 }
 
 function meshTable(usages: readonly Usage[], everywhere: boolean): string {

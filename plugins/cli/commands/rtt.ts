@@ -1,4 +1,5 @@
 /** `consul rtt`: estimates the round-trip time between two nodes from their network coordinates. */
+import { sameName } from "../../../core/types/names.ts";
 import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { type Api, openApi } from "../api/api.ts";
@@ -54,7 +55,9 @@ async function lanCoordinates(api: Api, first: string, second: string): Promise<
   const entries = recordListOf(await orFail("Error getting coordinates", api.getJson("/v1/coordinate/nodes")));
   const of = (name: string): ReadonlyMap<string, Coordinate> =>
     new Map(
-      entries.filter((entry) => entry["Node"] === name).map((entry) => [String(entry["Segment"] ?? ""), coordinateOf(entry)]),
+      entries
+        .filter((entry) => sameName(String(entry["Node"]), name))
+        .map((entry) => [String(entry["Segment"] ?? ""), coordinateOf(entry)]),
     );
   const [from, to] = [of(first), of(second)];
   // A client has a coordinate in one network segment, and a server has one in each. So if one of
@@ -74,7 +77,7 @@ async function wanCoordinates(api: Api, first: string, second: string): Promise<
     const found = new Map<string, Coordinate>();
     for (const each of datacenters) {
       if (each["Datacenter"] !== datacenter) continue;
-      const entry = recordListOf(each["Coordinates"]).find((one) => one["Node"] === node);
+      const entry = recordListOf(each["Coordinates"]).find((one) => sameName(String(one["Node"]), node ?? ""));
       if (entry !== undefined) found.set(String(each["AreaID"] ?? ""), coordinateOf(entry));
     }
     return found;

@@ -13,8 +13,8 @@ import { registrationBody } from "../service-registration.ts";
 import { atoi } from "../../../core/go/numbers.ts";
 import { listFlag, textFlag } from "../flags.ts";
 import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
-import { fieldText } from "../api/fields.ts";
-import { splitHostPort } from "../../../core/go/ip.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
+import { parseIp, splitHostPort } from "../../../core/go/ip.ts";
 
 const flags = {
   address: textFlag("Where the service is reached. Default: the agent's address."),
@@ -23,6 +23,7 @@ const flags = {
   meta: { kind: "map", placeholder: "key=value", help: "Metadata. May be given several times." },
   name: textFlag("The service's name. Needed unless files are given."),
   port: { kind: "int", initial: 0, help: "Where the service listens." },
+  socket: textFlag("The Unix socket at which the service listens, instead of -address and -port.", "path"),
   tag: listFlag("A tag. May be given several times.", "text"),
   "tagged-address": {
     kind: "map",
@@ -59,6 +60,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     args.length > 0
       ? (await readServiceFiles(context, args)).map((service) => ({ name: service.name, body: registrationBody(service) }))
       : [{ name: flags.name, body: fromFlags(flags, taggedAddresses) }];
+  for (const { name, body } of registrations) validateAddresses(name, body);
 
   const api = await openApi(call);
   for (const { name, body } of registrations) {
@@ -71,6 +73,22 @@ async function run(call: Call<typeof flags>): Promise<number> {
   return 0;
 }
 
+/** The agent accepts any text as an address, and DNS would then answer with a useless name. */
+function validateAddresses(name: string, body: ExactJson): void {
+  const invalid = (reason: string) => new CommandError(`Invalid Service address for service '${name}': ${reason}`);
+  for (const holder of [body, ...Object.values(fieldsOf(fieldsOf(body)["TaggedAddresses"]))]) {
+    const address = fieldText(holder, "Address");
+    const split = splitHostPort(address);
+    const { host, port } = "error" in split ? { host: address, port: "" } : split;
+    if (holder === body && port !== "") throw invalid(`${goQuote(address)} contains a port. Give it with -port, or the key port`);
+    if (parseIp(host) === undefined && malformedHost.test(host))
+      throw invalid(`${goQuote(address)} is neither an IP address nor a host name`);
+  }
+}
+
+/** Only blanks, an empty label, or too many parts for an IP address. */
+const malformedHost = /^\s+$|\.\.|:::|::.*::|^(?:[^:]*:){8}|^(?:\d+\.){4,}\d*$/;
+
 function fromFlags(given: Call<typeof flags>["flags"], taggedAddresses: Readonly<Record<string, ExactJson>>): ExactJson {
   return {
     Kind: given.kind,
@@ -79,6 +97,7 @@ function fromFlags(given: Call<typeof flags>["flags"], taggedAddresses: Readonly
     Tags: given.tag,
     Address: given.address,
     Port: given.port,
+    ...(given.socket !== "" && { SocketPath: given.socket }),
     Meta: given.meta,
     TaggedAddresses: taggedAddresses,
   };
@@ -90,7 +109,7 @@ function fromFlags(given: Call<typeof flags>["flags"], taggedAddresses: Readonly
  */
 function serviceAddress(text: string): ExactJson {
   const refuse = (reason: string): never => {
-    throw new CommandError(`Invalid Tagged Address: ${reason}`);
+    throw new CommandError(`Invalid Tagged address: ${reason}`);
   };
   const split = splitHostPort(text);
   if ("error" in split) return refuse(split.error);
@@ -124,9 +143,7 @@ the next reload.`,
     const api = await openApi(call);
     for (const { id, name } of services) {
       const known = id !== "" ? id : name;
-      // The word "registering" is a mistake in Consul's own command, and is kept.
-      const what =
-        flags.node === "" ? `Error registering service ${goQuote(name)}` : `Error deregistering service ${goQuote(known)}`;
+      const what = `Error deregistering service ${goQuote(known)}`;
       const response = await orFailWithNotFoundHint(what, api.put(agentPath(flags.node, `service/deregister/${known}`)));
       printLine(context, `Deregistered service: ${known}`);
       if (flags.node !== "" && fieldText(parseJsonBody(response), "At") === "catalog")

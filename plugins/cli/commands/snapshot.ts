@@ -1,4 +1,4 @@
-/** `consul snapshot`: saves, inspects and restores the servers' state. */
+/** `consul snapshot`: saves and restores the servers' state. */
 import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.ts";
 import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { passVerified, piecesWrittenBy } from "../../../core/codec/pipe.ts";
@@ -8,7 +8,8 @@ import { CommandError, printError, defineCommand, orFail, printLine } from "../c
 import type { CliContext } from "../context.ts";
 import { isPipeOrDevice } from "../output-path.ts";
 import { type ArchiveFile, openArchive, dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
-import { switchFlag } from "../flags.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
 
 /** Only the owner may read the file, because it contains all data. */
 export const ownerOnlyMode = 0o600;
@@ -29,12 +30,22 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
     { purpose: "Encrypt it on its way", line: "consul snapshot save /dev/stdout | gpg -c > backup.snap.gpg" },
     { purpose: "Save what can be saved when there is no leader", line: "consul snapshot save -stale backup.snap" },
   ],
-  flags: clientAndServerFlags,
+  flags: {
+    "append-filename": textFlag(
+      "Add the leader's version, the datacenter, or both to the name: backup-1.21.4-dc1.snap.",
+      "version,dc",
+    ),
+    ...clientAndServerFlags,
+  },
   async run(call) {
     const { context } = call;
     const { host } = context;
-    const file = fileArgument(call.args);
+    const path = fileArgument(call.args);
     const api = await openApi(call);
+    const suffix = await fileNameSuffix(context, api, call.flags);
+    if (suffix !== "" && (await isPipeOrDevice(host, path)))
+      throw new CommandError(`-append-filename needs the name of a file, but ${path} is a pipe or a device`);
+    const file = path.replace(/(?:\.[^./\\]*)?$/, (extension) => suffix + extension);
     let index: string | undefined;
     const content = download(api, ({ headers }) => {
       index = headers["x-consul-index"];
@@ -49,6 +60,28 @@ The leader answers, so that nothing acknowledged is missing; with -stale any ser
 });
 
 const standardOutput = "/dev/stdout";
+
+async function fileNameSuffix(
+  context: CliContext,
+  api: Api,
+  flags: Readonly<Record<"append-filename" | "datacenter", string>>,
+): Promise<string> {
+  const wanted = flags["append-filename"].split(",");
+  // Consul ignores other words, so a backup that has them must not begin to fail.
+  for (const word of wanted.filter((word) => !["", "version", "dc"].includes(word)))
+    printError(context, `Ignoring "${word}": -append-filename takes only version and dc`);
+  let suffix = "";
+  if (wanted.includes("version")) {
+    const state = await orFail("Error fetching the leader's version", api.getJson("/v1/operator/autopilot/state"));
+    suffix += `-${fieldText(fieldsOf(fieldsOf(state)["Servers"])[fieldText(state, "Leader")] ?? {}, "Version")}`;
+  }
+  if (wanted.includes("dc")) {
+    const self = async () => fieldsOf(await orFail("Error fetching the agent's datacenter", api.getJson("/v1/agent/self")));
+    suffix += `-${flags.datacenter || fieldText((await self())["Config"] ?? {}, "Datacenter")}`;
+  }
+  // An agent's answer must not choose the directory.
+  return suffix.replace(/[^\w.+-]/g, "_");
+}
 
 /** Yields the agent's snapshot as it arrives. */
 function download(api: Api, receiveHead: NonNullable<ApiRequest["receiveHead"]>): AsyncIterable<Bytes> {
@@ -90,37 +123,6 @@ export async function saveVerifiedSnapshot(context: CliContext, file: string, co
   }
 }
 
-const nameWidth = 13;
-
-const inspect = defineCommand({
-  usage: "consul snapshot inspect [options] FILE",
-  description: `
-Verifies a snapshot file and shows what it is of: the index of the state, the term of the leader that gave it. Needs no
-agent. Snapshots of the original Consul can be inspected as well.`,
-  examples: [{ purpose: "Look at a backup", line: "consul snapshot inspect backup.snap" }],
-  flags: {},
-  async run({ context, args }) {
-    const file = fileArgument(args);
-    const { host } = context;
-    // Verifying reads twice, which only a regular file allows.
-    const isFile = (await orFail("Error opening snapshot file", host.stat(file)))?.kind === "file";
-    const content = isFile ? () => host.readPieces(file) : await readSnapshotFile(context, file);
-    const verified = await orFail("Error verifying snapshot", verifySnapshot(context, content));
-    const { meta } = verified;
-    warnOfUnsupportedEntries(context, verified);
-    const rows: readonly (readonly [string, string | number])[] = [
-      ["ID", meta.id],
-      ["Size", meta.size],
-      ["Index", meta.index],
-      ["Term", meta.term],
-      ["Version", meta.version],
-    ];
-    for (const [name, value] of rows) printLine(context, `${name.padEnd(nameWidth)}${value}`);
-    printLine(context, "");
-    return 0;
-  },
-});
-
 const restore = defineCommand({
   usage: "consul snapshot restore [options] FILE",
   description: `
@@ -149,7 +151,7 @@ FILE may come from Consul 1.8 to 1.21. If it holds something that Proconsul does
   },
 });
 
-export const commands = { save, inspect, restore };
+export const commands = { save, restore };
 
 /** Returns the FILE argument, which all `snapshot` commands take. */
 export function fileArgument(args: readonly string[]): string {

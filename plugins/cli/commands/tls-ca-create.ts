@@ -10,7 +10,7 @@ import {
   validityOf,
 } from "../certificate-files.ts";
 import { CommandError, defineCommand } from "../command.ts";
-import { listFlag, switchFlag } from "../flags.ts";
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul tls ca create [options]",
@@ -19,6 +19,8 @@ Writes DOMAIN-agent-ca.pem and DOMAIN-agent-ca-key.pem into the working director
 needs the key: keep it in a safe place. Existing files are never replaced.`,
   examples: [{ purpose: "Make a CA", line: "consul tls ca create" }],
   flags: {
+    "cluster-id": textFlag("Add the URI spiffe://ID.DOMAIN, as a root of the mesh has it.", "id"),
+    "common-name": textFlag('The name of the CA. Default: "Consul Agent CA" and its serial number.', "name"),
     days: { kind: "int", initial: authorityDays, help: "Number of days that the CA is valid." },
     domain: certificateFlags.domain,
     "name-constraint": switchFlag("Let the CA vouch only for names in -domain, and for localhost. Names cannot be added later."),
@@ -26,8 +28,10 @@ needs the key: keep it in a safe place. Existing files are never replaced.`,
   },
   async run(call) {
     const { context, flags } = call;
-    const { domain, "additional-name-constraint": additional } = flags;
-    requireDnsNames({ domain: [domain], "additional-name-constraint": additional });
+    const { domain, "additional-name-constraint": additional, "common-name": commonName } = flags;
+    const clusterIds = flags["cluster-id"] === "" ? [] : [flags["cluster-id"]];
+    requireDnsNames({ domain: [domain], "additional-name-constraint": additional, "cluster-id": clusterIds });
+    const uris = clusterIds.map((id) => `spiffe://${id}.${domain}`.toLowerCase());
     const stem = `${domain}-agent-ca`;
     const taken = await findExistingFile(context, stem);
     if (taken !== undefined) throw new CommandError(`${taken} already exists.`);
@@ -36,7 +40,7 @@ needs the key: keep it in a safe place. Existing files are never replaced.`,
     await saveCredential(
       context,
       stem,
-      await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains }),
+      await createAgentAuthority(ports, { ...validityOf(context, flags.days), permittedDomains, commonName, uris }),
     );
     return 0;
   },

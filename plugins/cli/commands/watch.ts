@@ -79,8 +79,8 @@ async function run(call: WatchCall): Promise<number> {
   const [program, ...rest] = call.args;
   const argv = program === undefined ? undefined : childArgv(call.context, call.flags.shell, [program, ...rest]);
   const api = await openApi(call);
-  // This finds a wrong address at once, instead of retrying forever.
-  await orFail("Error querying Consul agent", api.getJson("/v1/agent/self"));
+  // This finds a wrong address at once, instead of retrying forever. It needs no permission.
+  await orFail("Error querying Consul agent", api.getJson("/v1/status/leader"));
   if (watch.isStream === true) await requireChanges(api);
 
   const stop = new CancelSource();

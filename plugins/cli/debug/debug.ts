@@ -18,7 +18,7 @@ import { printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { DebugFile } from "./output.ts";
 
-export const allTargets: readonly string[] = ["metrics", "logs", "pprof", "host", "agent", "cluster"];
+export const allTargets: readonly string[] = ["metrics", "logs", "pprof", "host", "agent", "members"];
 
 const fileBytesMax = 64 * 1024 * 1024;
 /** How long an answer may take beyond the interval. */
@@ -46,9 +46,9 @@ interface Source extends Pick<ApiRequest, "path" | "query"> {
 const once: readonly Source[] = [
   { target: "host", name: "host.json", path: "/v1/agent/host" },
   { target: "agent", name: "agent.json", path: "/v1/agent/self" },
-  { target: "cluster", name: "cluster.json", path: "/v1/agent/members", query: { wan: "1" } },
-  { target: "cluster", name: "members.json", path: "/v1/agent/members" },
-  { target: "cluster", name: "raft.json", path: "/v1/operator/raft/configuration", query: { stale: "" } },
+  { target: "members", name: "cluster.json", path: "/v1/agent/members", query: { wan: "1" } },
+  { target: "members", name: "members.json", path: "/v1/agent/members" },
+  { target: "members", name: "raft.json", path: "/v1/operator/raft/configuration", query: { stale: "" } },
 ];
 
 function during(interval: Millis): readonly Source[] {

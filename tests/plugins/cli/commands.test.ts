@@ -1,6 +1,6 @@
 /**
  * Runs whole commands against a scripted agent. The scripts in tests/cases/cli were recorded from
- * Consul 1.8.7 if it has the command. The first word of each line says what the line is:
+ * Consul 1.8.7, and corrected where 1.21 differs. The first word of a line says what the line is:
  *
  *     $ consul kv put a 1         the command line; quotes work as in a shell
  *     env NAME=value              an environment variable
