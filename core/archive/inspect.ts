@@ -13,10 +13,12 @@ import { aclRecordType, extensionField, recordType } from "./consul-records.ts";
 import { recordBytesMax, recordLimits } from "./read-state.ts";
 
 export interface StoredRecord {
-  readonly type: number;
+  readonly typeName: string;
   /** Its bytes in the state. As in Consul, the state's header counts towards the first record. */
   readonly size: number;
-  readonly msgpack: Bytes;
+  /** Undefined unless the record is a KV pair. */
+  kvKey(): string | undefined;
+  json(): ExactJson;
 }
 
 /** Holds one record at a time. Throws `Malformed`. */
@@ -26,7 +28,12 @@ export async function visitRecords(state: ByteSource, visit: (record: StoredReco
   let start = 0;
   for (let type = await reader.byte(); type !== undefined; type = await reader.byte()) {
     const { pieces } = await reader.encoded(recordBytesMax);
-    visit({ type, size: reader.taken - start, msgpack: concat(pieces) });
+    visit({
+      typeName: typeNames[type] ?? `Unknown(${type})`,
+      size: reader.taken - start,
+      kvKey: () => (type === recordType.kv ? new Fields(decode(concat(pieces), recordLimits)).text("Key") : undefined),
+      json: () => recordToJson(type, concat(pieces)),
+    });
     start = reader.taken;
   }
 }
@@ -67,25 +74,25 @@ const typeNames: Readonly<Record<number, string>> = {
   42: "Resource",
 };
 
-export function typeNameOf({ type }: StoredRecord): string {
-  return typeNames[type] ?? `Unknown(${type})`;
-}
-
-/** Undefined unless the record is a KV pair. */
-export function kvKeyOf({ type, msgpack }: StoredRecord): string | undefined {
-  return type === recordType.kv ? new Fields(decode(msgpack, recordLimits)).text("Key") : undefined;
-}
-
 /** A record that JSON cannot express, such as a map with numbers as keys, stays base64. */
-export function recordToJson({ type, msgpack }: StoredRecord): ExactJson {
+function recordToJson(type: number, msgpack: Bytes): ExactJson {
   try {
     const value = decode(msgpack, recordLimits);
-    if (type === recordType.configEntry) return { Entry: toJson(new Fields(unpackArgs(value)).value("Entry")) };
+    if (type === recordType.configEntry) return { Entry: entryToJson(new Fields(unpackArgs(value))) };
+    // Peerings and resources are messages of Protocol Buffers.
+    if (value instanceof Uint8Array) return toBase64(value);
     return toJson(value, type === recordType.kv ? ["Value"] : ["Hash", "IP", extensionField]);
   } catch (error) {
     if (error instanceof Malformed) return toBase64(msgpack);
     throw error;
   }
+}
+
+/** Some kinds are packed once more, and some have no field for their kind. */
+function entryToJson(request: Fields): ExactJson {
+  const entry = request.value("Entry");
+  const { map } = new Fields(entry instanceof Uint8Array ? decode(entry, recordLimits) : entry);
+  return toJson(new Map(map).set("Kind", request.value("EntryKind")));
 }
 
 const timeFields =

@@ -10,6 +10,7 @@ import { messageOf, rejected } from "../types/errors.ts";
 import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
+import { type StoredRecord, visitRecords } from "./inspect.ts";
 import { Pipe } from "../codec/pipe.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
@@ -125,6 +126,15 @@ export async function dryRunRestore(
   return [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
 }
 
+/** Calls `visit` with each record as it is stored. The checksums are compared only at the end. */
+export async function visitArchiveRecords(
+  crypto: Crypto,
+  archive: ArchiveSource,
+  visit: (record: StoredRecord) => void,
+): Promise<void> {
+  await readState(crypto, archive(), (state) => visitRecords(state, visit));
+}
+
 /** Returns a snapshot file with the same state, and with `changes` in its meta.json. */
 export async function rewriteArchiveMeta(
   { crypto, compression, clock }: { readonly crypto: Crypto; readonly compression: Compression; readonly clock: Clock },
@@ -145,7 +155,7 @@ export async function rewriteArchiveMeta(
  * Reads an archive while `consume` reads the state inside it. Rejects with the first error of the
  * two.
  */
-export async function readState<Result>(
+async function readState<Result>(
   crypto: Crypto,
   archive: AsyncIterable<Bytes>,
   consume: (state: ByteSource) => Promise<Result>,

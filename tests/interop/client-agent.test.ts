@@ -8,7 +8,6 @@ import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
-import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";

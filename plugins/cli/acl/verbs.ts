@@ -93,7 +93,7 @@ export function defineDeleteCommand<Own extends Flags>(
   const verb = { description: `Deletes one ${noun}. ${effect}`, examples: { "Delete it": example }, flags };
   return aclCommand(`${kind.word} delete`, verb, async (call) => {
     const key = await find(call);
-    // Some agents acknowledge the deletion of a missing record, so a mistyped ID would look revoked.
+    // Some agents acknowledge the deletion of a missing record, so a wrong ID would look revoked.
     await readRecord(call.api, kind, key);
     await orFail(`Error deleting ${noun} ${goQuote(key)}`, call.api.delete(`/v1/acl/${kind.word}/${key}`));
     printLine(call.context, `${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${goQuote(key)} deleted successfully`);

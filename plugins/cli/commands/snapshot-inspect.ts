@@ -1,7 +1,6 @@
 /** `consul snapshot inspect` and `decode`: show the content of a snapshot file. */
 import { type ArchiveMeta, raftMeta, readArchive } from "../../../core/archive/format.ts";
-import { kvKeyOf, recordToJson, type StoredRecord, typeNameOf, visitRecords } from "../../../core/archive/inspect.ts";
-import { type ArchiveFile, openArchive, readState } from "../../../core/archive/verify.ts";
+import { type ArchiveFile, openArchive, visitArchiveRecords } from "../../../core/archive/verify.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
@@ -35,8 +34,8 @@ Snapshots of the original Consul can be inspected as well.`,
     warnOfUnsupportedEntries(context, verified);
     const [types, prefixes] = [new Map<string, Usage>(), new Map<string, Usage>()];
     await readRecords(context, file, (record) => {
-      count(types, typeNameOf(record), record.size);
-      const key = flags.kvdetails ? kvKeyOf(record) : undefined;
+      count(types, record.typeName, record.size);
+      const key = flags.kvdetails ? record.kvKey() : undefined;
       if (key?.startsWith(flags.kvfilter)) count(prefixes, key.split("/").slice(0, flags.kvdepth).join("/"), record.size);
     });
     const report = reportOf(verified.meta, { types: largestFirst(types), prefixes: largestFirst(prefixes) });
@@ -61,7 +60,7 @@ The output contains all secrets: those of tokens, and the keys of the CA.`,
     const meta = await orFail("Error reading snapshot", readArchive(context.crypto, openArchive(file, context.compression)()));
     const print = (Type: string, Data: ExactJson): void => printLine(context, jsonInInsertionOrder({ Data, Type }));
     print("SnapshotHeader", raftMeta(meta));
-    await readRecords(context, file, (record) => print(typeNameOf(record), recordToJson(record)));
+    await readRecords(context, file, (record) => print(record.typeName, record.json()));
     return 0;
   },
 });
@@ -76,8 +75,12 @@ async function openFile(context: CliContext, path: string): Promise<ArchiveFile>
   return isFile ? () => context.host.readPieces(path) : readSnapshotFile(context, path);
 }
 
-async function readRecords(context: CliContext, file: ArchiveFile, visit: (record: StoredRecord) => void): Promise<void> {
-  const reading = readState(context.crypto, openArchive(file, context.compression)(), (state) => visitRecords(state, visit));
+async function readRecords(
+  context: CliContext,
+  file: ArchiveFile,
+  visit: Parameters<typeof visitArchiveRecords>[2],
+): Promise<void> {
+  const reading = visitArchiveRecords(context.crypto, openArchive(file, context.compression), visit);
   await orFail("Error extracting snapshot data", reading);
 }
 

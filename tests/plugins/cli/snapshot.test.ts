@@ -1,7 +1,7 @@
 /** `consul snapshot inspect` and `decode` on a file of Consul 1.21. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { recordToJson, visitRecords } from "../../../core/archive/inspect.ts";
+import { visitRecords } from "../../../core/archive/inspect.ts";
 import { encode, encodeAll } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { root } from "../../support/program.ts";
@@ -34,6 +34,11 @@ describe("snapshot files", () => {
     assert.equal(of("ACLRole")[0].Hash, "prS/7rK9aTdJgPcbcibOugaVBTJPHOGaQoWIvHcv5Co=");
     assert.equal(of("FederationState")[0].State.UpdatedAt, "2026-12-26T07:13:55.694Z");
     assert.equal(of("ConfigEntry")[0].Entry.Listeners[0].Port, 8080);
+    for (const kind of ["proxy-defaults", "mesh"])
+      assert.ok(
+        of("ConfigEntry").some(({ Entry }) => Entry.Kind === kind),
+        kind,
+      );
     assert.equal(of("ServiceVirtualIP")[0].IP, "0.0.0.7");
   });
 
@@ -46,7 +51,7 @@ describe("snapshot files", () => {
   it("a record of a state is decoded before the next is read, and stays base64 if JSON cannot express it", async () => {
     const pieces = [encode({ LastIndex: 1 }), encodeAll(2, { Flags: 2n ** 64n - 1n }), Uint8Array.of(29, 0x81, 1, 2)];
     const seen: unknown[] = [];
-    await visitRecords({ read: async () => pieces.shift() }, (record) => seen.push(recordToJson(record), pieces.length));
+    await visitRecords({ read: async () => pieces.shift() }, (record) => seen.push(record.json(), pieces.length));
     assert.deepEqual(seen, [{ Flags: 2n ** 64n - 1n }, 1, "gQEC", 0]);
   });
 });
