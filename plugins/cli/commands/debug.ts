@@ -46,9 +46,10 @@ async function run(call: Call<typeof flags>): Promise<number> {
   if (interval < intervalMin) throw new CommandError(`${invalid}: interval must be at least ${formatDuration(intervalMin)}`);
   if (duration < interval)
     throw new CommandError(`${invalid}: duration (${Duration}) must be longer than interval (${Interval})`);
+  const targets = flags.capture.length > 0 ? flags.capture : allTargets;
   // "cluster" is the name of Consul 1.8, which later versions still accept.
-  const targets = flags.capture.length > 0 ? flags.capture.map((name) => (name === "cluster" ? "members" : name)) : allTargets;
-  const unknown = targets.find((target) => !allTargets.includes(target));
+  const captured = targets.map((name) => (name === "cluster" ? "members" : name));
+  const unknown = captured.find((target) => !allTargets.includes(target));
   if (unknown !== undefined) throw new CommandError(`${invalid}: target not found: ${unknown}`);
   const path = (flags.output || `consul-debug-${Math.floor(context.clock.wall() / 1000)}`) + (flags.archive ? ".tar.gz" : "");
   if ((await orFail(invalid, context.host.stat(path))) !== undefined)
@@ -64,7 +65,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   async function* files(): AsyncGenerator<DebugFile> {
     const index = { Version: 1, AgentVersion: version, Interval, Duration, Targets: targets };
     yield { name: "index.json", content: utf8(JSON.stringify(index, undefined, "\t")) };
-    yield* captureDebugFiles({ context, api, targets, duration, interval, cancel, warn: warningOnce(call) });
+    yield* captureDebugFiles({ context, api, targets: captured, duration, interval, cancel, warn: warningOnce(call) });
   }
   const write = flags.archive ? writeArchive : writeFolder;
   await orFail("Archive creation failed", write(context, path, files())).finally(() => cancel.abort());
