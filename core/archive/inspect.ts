@@ -9,6 +9,7 @@ import { timeField } from "../endpoints/wire/values.ts";
 import { unpackArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, strictText, toBase64 } from "../types/bytes.ts";
 import type { ExactJson } from "../types/json.ts";
+import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
 import { aclRecordType, extensionField, recordType } from "./consul-records.ts";
 import { recordBytesMax, recordLimits } from "./read-state.ts";
 
@@ -112,7 +113,7 @@ function toJson(value: Value, binaryFields: readonly string[] = []): ExactJson {
     // A key of metadata may have such a name, too. An encoded time begins with its version.
     if (item[0] !== 1 || !timeFields.test(name)) return toJson(item);
     const time = timeField(new Fields(value), name);
-    return time === undefined ? zeroTime : new Date(time).toJSON();
+    return time === undefined ? zeroTime : formatLocalTimestamp(Math.floor(time), utc);
   };
   return Object.fromEntries([...value].map(([name, item]) => [name, fieldToJson(name, item)]));
 }
