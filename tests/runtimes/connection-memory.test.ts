@@ -14,13 +14,13 @@ import { createRpcServer, type RpcHandler } from "../../core/rpc/server.ts";
 import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { tlsOptions } from "../contract/certificates.ts";
-import { ample } from "../contract/subject.ts";
+import { ample, deferred } from "../contract/subject.ts";
 import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";
 import { flag, frame, frameType, Http2Peer, preface, requestFrame, word } from "../support/http2-peer.ts";
 import { createRuntime } from "../support/this-runtime.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
-const { clock, logger, tls } = createRuntime({ logSink() {} });
+const { clock, logger, tls, http2 } = createRuntime({ logSink() {} });
 const [kibibyte, mebibyte] = [1024, 1024 * 1024];
 const at = { host: "127.0.0.1", port: 0 };
 
@@ -37,8 +37,12 @@ function limitedTo(bytesMax: number) {
   return { admission, streams, holds };
 }
 
+const sharedPiece = new Uint8Array(20 * mebibyte);
+
 function respond({ target, cancel }: DirectRequest): DirectResponse | Promise<DirectResponse> {
   const response = { status: 200, headers: [], body: new Uint8Array(target === "/large" ? 20 * mebibyte : 2) };
+  if (target === "/stream")
+    return { ...response, stream: new ReadableStream({ start: (controller) => controller.enqueue(sharedPiece) }) };
   return target === "/wait" ? new Promise((resolve) => cancel.addEventListener("abort", () => resolve(response))) : response;
 }
 
@@ -76,6 +80,23 @@ describe("the memory of HTTP/1.1", () => {
       (await dial()).write(utf8(request));
       await holds((bytes) => bytes >= bytesMin);
     });
+
+  it("the HTTP/1.1 server charges a piece that streams share once, until all have read it", async (test) => {
+    const { dial, holds } = await servingHttp(test, 32 * mebibyte, false);
+    const clients = [await dial(), await dial(), await dial()];
+    for (const client of clients) client.write(utf8("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n"));
+    for (const client of clients) {
+      await holds((bytes) => bytes >= sharedPiece.length);
+      for (let left = sharedPiece.length; left > 0; ) left -= (await client.read())?.length ?? assert.fail("the stream ended");
+    }
+    await holds((bytes) => bytes < mebibyte);
+  });
+
+  it("the HTTP/1.1 server ends a stream before a piece for which no memory is left", async (test) => {
+    const client = await (await servingHttp(test, 24 * mebibyte, false)).dial();
+    client.write(utf8("GET /stream HTTP/1.1\r\nHost: a\r\n\r\n"));
+    for (let bytes = await client.read(); bytes !== undefined; bytes = await client.read()) assert.ok(!bytes.includes(0));
+  });
 
   it("the HTTP server answers 429 to a connection for which no memory is left, and gives all back at the end", async (test) => {
     const { dial, holds } = await servingHttp(test, 32 * kibibyte, false);
@@ -124,6 +145,39 @@ describe("the memory of HTTP/2", () => {
     client.send(requestFrame(1, { expect: "much" }));
     await client.until(() => client.stream(1).reset !== undefined);
     assert.equal(client.stream(1).headers[":status"], "417");
+  });
+
+  it("the HTTP/2 server takes little of a response while a client with a wide window does not read", async (test) => {
+    const { streams, holds } = limitedTo(64 * mebibyte);
+    const isFull = deferred<void>();
+    let taken = 0;
+    const listener = await streams.listen(at, (connection) => {
+      const drained = connection.drained.bind(connection);
+      connection.drained = () => {
+        isFull.resolve();
+        return drained();
+      };
+      http2.serve(connection, {
+        streamsMax: 10,
+        headerBytesMax: kibibyte,
+        headTimeout: ample,
+        async handleRequest(stream) {
+          stream.respond([":status", "200"], "body");
+          for (; taken < 40 * mebibyte; taken += mebibyte) await stream.write(sharedPiece.subarray(0, mebibyte));
+        },
+      });
+    });
+    test.after(() => listener.close());
+    const client = await streams.connect(listener.local, { timeout: ample });
+    const settings = frame(frameType.settings, 0, 0, concat([Uint8Array.of(0, 4), word(2 ** 30)]));
+    client.write(concat([preface, settings, frame(frameType.window, 0, 0, word(2 ** 30)), requestFrame(1)]));
+    await isFull.promise;
+    // These iterations would be enough for the whole response.
+    for (let count = 0; count < 5000; count++) await new Promise((resolve) => setImmediate(resolve));
+    const takenUnread = taken;
+    client.abort(new Error("gone"));
+    assert.ok(takenUnread < 20 * mebibyte, `${takenUnread} bytes`);
+    await holds((bytes) => bytes === 0);
   });
 
   it("the HTTP/2 server charges compressed headers before their last frame", async (test) => {

@@ -23,7 +23,7 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
  */
 const sentAheadBytesMax = 65_536;
 /** After its last answer, a connection reads this much, so that its client gets to read. */
-const droppedBytesMax = 1_048_576;
+const lingerBytesMax = 1_048_576;
 /** A longer request joins no batch, because its further pieces would pile up meanwhile. */
 const batchedBytesMax = 4096;
 /** An answer up to this size is never refused. It is charged only if the socket is full. */
@@ -92,7 +92,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   /** The client has closed its side, or the whole connection. */
   #ended = false;
   #closing = false;
-  #droppedBytes = 0;
+  #lingerBytes = 0;
   #closed = false;
   /** Everything has been written, and the system has accepted it. */
   #flushed = false;
@@ -177,7 +177,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   readonly #onData = (chunk: Bytes): void => {
     if (this.#closing && this.#request === undefined) {
-      this.#droppedBytes += chunk.length;
+      this.#lingerBytes += chunk.length;
       this.flowChanged();
       return;
     }
@@ -401,11 +401,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     if (close) this.#end();
   }
 
-  /**
-   * Sends a body of unknown length in chunks. Never holds more of it in memory than the socket
-   * accepts.
-   */
+  /** Sends a body of unknown length in chunks. Holds one piece of it at a time. */
   async #sendPieces(request: IncomingRequest, head: Bytes, body: BodyStreamReader): Promise<void> {
+    const { account } = this.#client;
     const wanted = (): boolean => this.#request === request && request.method !== "HEAD";
     if (this.#request === request) this.#socket.write(head);
     this.#isStreaming = true;
@@ -416,10 +414,24 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
         if (!request.isOld) this.#socket.write(lastChunk);
         return;
       }
-      if (!this.#socket.write(request.isOld ? piece : encodeChunk(piece))) await this.#drained();
-      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+      if (piece.length <= pieceBytesMax) await this.#sendPiece(request, piece);
+      else if (account.hold(piece)) await this.#sendPiece(request, piece).finally(() => account.release(piece));
+      else {
+        await body.cancel();
+        throw new AgentError("rate-limited", { message: "Ended a response, because too little memory is left for its client" });
+      }
     }
     await body.cancel();
+  }
+
+  async #sendPiece(request: IncomingRequest, piece: Bytes): Promise<void> {
+    let at = 0;
+    do {
+      const part = piece.subarray(at, at + pieceBytesMax);
+      at += part.length;
+      if (!this.#socket.write(request.isOld ? part : encodeChunk(part))) await this.#drained();
+      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+    } while (at < piece.length && this.#request === request);
   }
 
   /** Waits until the client has read, or is gone. */
@@ -540,7 +552,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
     const isAhead = this.#unread.length > (this.#blocked ? 0 : aheadMax);
-    const isFull = isAhead || this.#droppedBytes > droppedBytesMax || this.#body?.isFull === true;
+    const isFull = isAhead || this.#lingerBytes > lingerBytesMax || this.#body?.isFull === true;
     if (isFull !== this.#socket.isPaused()) {
       if (isFull) this.#socket.pause();
       else this.#socket.resume();
