@@ -66,6 +66,8 @@ const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   TestAPI_ClientTxn: (output) => assert.match(output, /[-+] .*"consul-version"/),
   TestAPI_ConnectIntentionCreateListGetUpdateDelete: (output) => assert.match(output, /\+ Meta: .*<nil>/),
   TestAPI_DiscoveryChain_Get: (output) => assert.match(output, /\+ +StartNode: .*"resolver:web\.default\.default\.dc1"/),
+  // Consul 1.21 refuses this protocol, too.
+  TestAPI_ConfigEntries: (output) => assert.match(output, /Protocol must be one of .* not "udp"/),
   // Their versions of 1.21 expect these answers (tests/recordings/api-package.test.ts).
   TestAPI_AgentConnectAuthorize: (output) => assert.match(output, /expected: "Default behavior configured by ACLs"/),
   TestAPI_AgentMetrics: (output) => assert.match(output, /missing runtime metrics/),
