@@ -91,8 +91,8 @@ class RestartingListener {
   }
 
   #pass(socket: Socket): void {
-    const port = this.#trial?.localPort;
-    if (port !== undefined && socket.remotePort === port) socket.destroy();
+    const { localPort: port, localAddress: host } = this.#trial ?? {};
+    if (port !== undefined && socket.remotePort === port && socket.remoteAddress === host) socket.destroy();
     else this.#accept(socket);
   }
 

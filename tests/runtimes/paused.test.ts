@@ -59,3 +59,29 @@ describe("selfHealingListeners() with a slow event loop", () => {
     assert.equal(servers.length, 1);
   });
 });
+
+it("selfHealingListeners() drops its probe connection, but not a client with the same port at another address", async () => {
+  const timers: (() => void)[] = [];
+  const after = (_delay: number, fire: () => void) => {
+    timers.push(fire);
+    return { cancel() {} };
+  };
+  const probeClosed = deferred<void>();
+  const accepted: unknown[] = [];
+  const listener = await selfHealingListeners({ monotonic: () => 0, wall: () => 0, after })(
+    { host: "127.0.0.1", port: 0 },
+    (accept) =>
+      createServer((probe) => {
+        accept({ remoteAddress: "10.0.0.1", remotePort: probe.remotePort, destroy() {} } as Socket);
+        accept(probe.on("close", () => probeClosed.resolve()));
+      }),
+    (socket) => {
+      accepted.push(socket.remoteAddress);
+      socket.destroy();
+    },
+  );
+  timers[0]?.();
+  await probeClosed.promise;
+  await listener.close();
+  assert.deepEqual(accepted, ["10.0.0.1"]);
+});
