@@ -15,6 +15,8 @@ import { contextFor, alpnOptionsOf } from "./tls-context.ts";
 
 const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
 
+/** The caller's timeout allows for pauses. The runtime's does not, and cannot be switched off. */
+const pauseMax: Millis = 10_000;
 const idleMax = 32;
 /** The most recently used one comes first. */
 const idle: { readonly context: SecureContext; readonly key: string; readonly server: Server }[] = [];
@@ -28,7 +30,7 @@ export function serverHandshake(connection: Duplex, options: TlsOptions, handsha
     const settings = {
       requestCert: options.verifyPeer || options.requestsPeerCertificate === true,
       rejectUnauthorized: options.verifyPeer,
-      handshakeTimeout,
+      handshakeTimeout: handshakeTimeout + pauseMax,
       ...alpnOptionsOf(options),
     };
     const key = JSON.stringify(settings);

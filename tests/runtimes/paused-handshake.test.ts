@@ -13,7 +13,8 @@ import { createRuntime } from "../support/this-runtime.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 it("the HTTPS listener completes a handshake whose timeout passed during its own pause", async (test) => {
-  const { logger, streams, tls } = createRuntime({ logSink() {} });
+  const timeout = 10;
+  const { logger, streams, tls, clock: realClock } = createRuntime({ logSink() {} });
   const clock = new VirtualClock();
   Object.assign(clock, { pauseAware: new PauseAwareClock(clock) });
   const admission = new ConnectionAdmission(
@@ -24,7 +25,7 @@ it("the HTTPS listener completes a handshake whose timeout passed during its own
   const listener = await createHttpServer(clock, logger, admission).serve({
     at: { host: "127.0.0.1", port: 0 },
     fetch: () => new Response(""),
-    tls: () => ({ ...tlsOptions("server"), verifyPeer: false, timeout: ample }),
+    tls: () => ({ ...tlsOptions("server"), verifyPeer: false, timeout }),
     limits: { headerBytesMax: 1024, connectionsPerClientMax: () => 1 },
   });
   const plain = await streams.connect(listener.local as Address, { timeout: ample });
@@ -38,7 +39,11 @@ it("the HTTPS listener completes a handshake whose timeout passed during its own
     remote: plain.remote,
     async read() {
       const bytes = await plain.read();
-      if (reads++ === 0) clock.skip(2 * ample);
+      if (reads++ === 0) {
+        clock.skip(2 * ample);
+        // The runtime has a timeout of its own, which would fire before this timer.
+        await new Promise<void>((resolve) => realClock.after(2 * timeout, resolve));
+      }
       await clock.advance(0);
       return bytes;
     },
