@@ -11,9 +11,11 @@ const iterationsPerPoll = 61;
 /** The time for which tasks may follow each other without a poll. */
 const busyMax: Millis = 10;
 /**
- * The longest wait, as a share of the busy period before it. Sockets that have input make the
- * iterations long, and must not starve the tasks.
+ * Sockets that have input make the iterations long, and must not starve the tasks. But the writes
+ * that tasks have begun need time to end, or they pile up and make every iteration long. So the
+ * longest wait is this time plus a share of the busy period before it.
  */
+const waitBase: Millis = 250;
 const waitShareMax = 0.5;
 
 /** False after an iteration without new tasks, because an idle event loop polls. */
@@ -41,7 +43,7 @@ function checkBusyTime(since: Millis): void {
   else {
     waiting = [];
     // The busy period includes the remaining tasks of this iteration.
-    setImmediate(() => waitForPoll(iterationsPerPoll, performance.now() + waitShareMax * (performance.now() - since)));
+    setImmediate(() => waitForPoll(iterationsPerPoll, performance.now() + waitBase + waitShareMax * (performance.now() - since)));
   }
   hasNewTasks = false;
 }

@@ -100,26 +100,38 @@ export function clockContract(subject: Subject): void {
 export function busyClockContract(subject: Subject<"streams">): void {
   const { clock } = subject.runtime;
   const [taskTime, tasksPerReadMax, reads] = [15, 10, 5];
+  const spin = (time: number): void => {
+    for (const end = clock.monotonic() + time; clock.monotonic() < end; );
+  };
   const busyTask = async (): Promise<void> => {
     await new Promise<void>((resolve) => runSoon(clock, resolve));
-    for (const end = clock.monotonic() + taskTime; clock.monotonic() < end; );
+    spin(taskTime);
+  };
+  /** The runtime sends a response of HTTP/2 in tasks of its own. */
+  const taskWithWrite = async (): Promise<void> => {
+    await busyTask();
+    setImmediate(() => setImmediate(spin, 2 * taskTime));
   };
 
   describe(`busy clock of ${subject.name}`, () => {
-    claim(subject, "Clock.soon lets sockets be read between long tasks that follow each other", async () => {
-      const { near, far, listener } = await pair(subject);
-      let tasks = 0;
-      for (let count = 0; count < reads; count++) {
-        let hasArrived = false;
-        void far.read().then(() => {
-          hasArrived = true;
-        });
-        near.write(Uint8Array.of(count));
-        for (; !hasArrived; tasks++) await busyTask();
-      }
-      await listener.close();
-      assert.ok(tasks <= reads * tasksPerReadMax, `${reads} reads took ${tasks} tasks`);
-    });
+    for (const [what, task] of [
+      ["follow each other", busyTask],
+      ["leave work for later iterations", taskWithWrite],
+    ] as const)
+      claim(subject, `Clock.soon lets sockets be read between long tasks that ${what}`, async () => {
+        const { near, far, listener } = await pair(subject);
+        let tasks = 0;
+        for (let count = 0; count < reads; count++) {
+          let hasArrived = false;
+          void far.read().then(() => {
+            hasArrived = true;
+          });
+          near.write(Uint8Array.of(count));
+          for (; !hasArrived; tasks++) await task();
+        }
+        await listener.close();
+        assert.ok(tasks <= reads * tasksPerReadMax, `${reads} reads took ${tasks} tasks`);
+      });
 
     claim(subject, "Clock.soon keeps the order of long tasks that follow each other", async () => {
       let order = "";
