@@ -23,15 +23,19 @@ export function sourceFromBytes(content: Bytes): ByteSource {
 export interface ValueLimits extends DecodeLimits {
   /**
    * Called with the memory for each part of a value that has arrived, before more is awaited. The
-   * last part includes its decoded form. If it throws, the reading ends with that error.
+   * last part is its decoded form. If it throws, the reading ends with that error.
    */
   readonly charge?: (length: number) => void;
+  /** Awaited before the decoded form of a value is charged, if its decoding will take long. */
+  readonly nextTurn?: () => Promise<void>;
 }
 
 /** A buffer grows by doubling, and decoding copies the texts in it. */
 const bufferCopies = 2;
 /** The memory of a decoded value, and that of a map or a list. Each may arrive as one byte. */
 const [decodedValueBytes, decodedContainerBytes] = [80, 512];
+/** So much is decoded in less than a millisecond. */
+const decodedAtOnceBytesMax = 1024 * 1024;
 
 /**
  * Buffers what a source returns and cuts it into values. A length stated by the peer is checked
@@ -100,7 +104,7 @@ export class ValueReader {
    * `Malformed` for broken input, and for more than `bytesMax`.
    */
   async value(bytesMax: number, limits?: ValueLimits): Promise<Value | undefined> {
-    const length = await this.measure(bytesMax, limits?.charge);
+    const length = await this.measure(bytesMax, limits?.charge, limits?.nextTurn);
     if (length === undefined) return undefined;
     if (length > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
     return decode(this.#cut(length), limits);
@@ -111,7 +115,11 @@ export class ValueReader {
    * exceed `bytesMax`. The value stays in the buffer. Undefined at a clean end. Throws `Malformed`
    * for broken input.
    */
-  async measure(bytesMax: number, charge?: ValueLimits["charge"]): Promise<number | undefined> {
+  async measure(
+    bytesMax: number,
+    charge?: ValueLimits["charge"],
+    nextTurn?: ValueLimits["nextTurn"],
+  ): Promise<number | undefined> {
     while (!this.hasMore) if (!this.#add(await this.#source.read())) return undefined;
     if (this.#measured !== undefined && charge === undefined)
       return this.#measured > bytesMax ? Number.POSITIVE_INFINITY : this.#measured;
@@ -120,10 +128,12 @@ export class ValueReader {
     for (;;) {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax);
       if (scan.lengthMin > bytesMax) return Number.POSITIVE_INFINITY;
-      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start) + (isWhole ? scan.decodedBytes : 0);
+      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start);
       charge?.(memory - charged);
       charged = memory;
       if (isWhole) {
+        if (nextTurn !== undefined && scan.decodedBytes > decodedAtOnceBytesMax) await nextTurn();
+        charge?.(scan.decodedBytes);
         this.#measured = scan.at;
         return scan.at;
       }

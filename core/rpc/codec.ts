@@ -72,14 +72,17 @@ export function encodeResponse(
  * header is invalid, because then there is no request to answer. `charge` is called with the size
  * of the arguments as they arrive, and may throw `Malformed` to refuse them.
  */
-export async function readRequest(reader: ValueReader, charge?: ValueLimits["charge"]): Promise<RpcRequest | undefined> {
+export async function readRequest(
+  reader: ValueReader,
+  limits?: Pick<ValueLimits, "charge" | "nextTurn">,
+): Promise<RpcRequest | undefined> {
   const header = await reader.value(requestHeaderBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
   const sequence = fields.uint64("Seq");
   const method = fields.text("ServiceMethod");
   try {
-    const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...(charge && { charge }) });
+    const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...limits });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
     return { sequence, method, args: fromWireArgs(method, args) };
   } catch (error) {

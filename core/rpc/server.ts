@@ -16,7 +16,7 @@ import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
-import type { Cancel } from "../types/cancel.ts";
+import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { type ConnectionAccount, unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -238,9 +238,11 @@ class Server implements RpcServer {
       return this.#close(rest);
     }
     switch (type) {
-      case firstByte.consul:
-        await this.#serveCalls(rest, new CancelSource(), accountOf(rest));
-        return;
+      case firstByte.consul: {
+        const cancel = new CancelSource();
+        rest.account?.onClose(() => cancel.abort(connectionClosed));
+        return this.#serveCalls(rest, cancel, accountOf(rest));
+      }
       case firstByte.multiplexV2:
         return this.#serveSession(rest);
       default:
@@ -309,6 +311,7 @@ class Server implements RpcServer {
         turns: this.#turns,
         accept: (stream) => void this.#serveStream(stream, stream.cancel),
       });
+      dependencies.account?.onClose(() => session.close(connectionClosed));
       if (session.closed.aborted) resolve();
       else session.closed.addEventListener("abort", resolve);
     });
@@ -347,10 +350,14 @@ class Server implements RpcServer {
     const held = new ByteReservation(allowance);
     const reader = new ValueReader(stream);
     const account = accountOf(stream);
+    const limits = {
+      charge: (length: number) => held.charge(length),
+      nextTurn: () => unlessCancelled(this.#turns.next(), cancel),
+    };
     // Bytes that came behind a request stay in the reader's buffer until the next one is complete.
     let buffered = 0;
     const serveNext = async (): Promise<boolean> => {
-      const request = await readRequest(reader, (length) => held.charge(length));
+      const request = await readRequest(reader, limits);
       account.give(buffered);
       buffered = reader.capacity;
       account.charge(buffered);
@@ -428,6 +435,8 @@ class Server implements RpcServer {
     return `rpc: can't find service ${method}`;
   }
 }
+
+const connectionClosed = new AgentError("connection-closed", { message: "use of closed network connection" });
 
 const rejectReasons: ReadonlyMap<number, string> = new Map([
   [

@@ -43,6 +43,11 @@ export interface ConnectionAccount {
   release(bytes: Bytes): void;
   /** Says that the peer has passed the port's authentication. */
   verify(): void;
+  /**
+   * Calls `listener` in a microtask after the connection has ended. Its memory then counts as free,
+   * so all work that holds some of it must end, even if it is not reading.
+   */
+  onClose(listener: () => void): void;
 }
 
 /** For connections that this process has opened, or that use no sockets. */
@@ -53,6 +58,7 @@ export const unlimitedAccount: ConnectionAccount = {
   hold: () => true,
   release() {},
   verify() {},
+  onClose() {},
 };
 
 export function connectionBytesMax(limits: { readonly heap: number; readonly total: number }): number {
@@ -100,6 +106,7 @@ export class Account implements ConnectionAccount {
   readonly #owner: AccountOwner;
   /** Undefined once it is closed. */
   #usage: Usage | undefined;
+  #closeListeners: (() => void)[] | undefined;
 
   constructor(root: Usage, bytesMax: number, onDemand: DemandListener, owner: AccountOwner) {
     this.#onDemand = onDemand;
@@ -141,9 +148,16 @@ export class Account implements ConnectionAccount {
     this.#usage?.attach(this.#root.child(`${port} verified`, verifiedWeight).child(host));
   }
 
+  onClose(listener: () => void): void {
+    this.#closeListeners = [...(this.#closeListeners ?? []), listener];
+    if (this.#usage === undefined) this.close();
+  }
+
   close(): void {
     this.#usage?.detach();
     this.#usage = undefined;
+    // An eviction happens in the middle of a charge, which may be the listener's own.
+    for (const listener of this.#closeListeners?.splice(0) ?? []) void Promise.resolve().then(listener);
   }
 
   #makeRoom(length: number, isAllocated: boolean): boolean {

@@ -259,7 +259,7 @@ describe("msgpack", () => {
     await trickling([...encode(Array(150).fill({}))], 100).value(1000, { charge: (length) => charges.push(length) });
     assert.deepEqual(
       charges.map((length) => length > 1000),
-      [false, true],
+      [false, false, true],
     );
   });
 

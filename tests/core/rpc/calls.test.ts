@@ -6,8 +6,10 @@ import { RpcClient } from "../../../core/rpc/client.ts";
 import { encodeRequest, encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { firstByte } from "../../../core/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServerOptions } from "../../../core/rpc/server.ts";
+import { YamuxSession } from "../../../core/rpc/yamux.ts";
 import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
@@ -65,6 +67,44 @@ describe("unauthenticated callers at the server port", () => {
     await clock.advance(0);
     stream.write(concat([Uint8Array.of(firstByte.consul), encodeRequest({ sequence: 1, method: "Status.Ping", args: {} })]));
     assert.equal((await world.settle(readResponse(new ValueReader(stream))))?.error, "");
+  });
+
+  for (const protocol of ["consul", "multiplexV2"] as const)
+    it(`the RPC server cancels the calls of an evicted connection without a further read: ${protocol}`, async () => {
+      const budget = new ConnectionBudget(1_000_000);
+      const cancels: Cancel[] = [];
+      const hold: RpcHandler = (_args, { cancel }) => new Promise(() => cancels.push(cancel));
+      const { world } = await serving({ "Test.Hold": hold }, {}, budget);
+      const connection = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
+      connection.write(Uint8Array.of(firstByte[protocol]));
+      const stream =
+        protocol === "consul" ? connection : new YamuxSession(connection, { side: "client", clock: world.clock }).open();
+      stream.write(encodeRequest({ sequence: 1, method: "Test.Hold", args: { X: Array(1100).fill({}) } }));
+      await world.pass(100);
+      assert.equal(cancels[0]?.aborted, false);
+      const other = budget.open({ port: "rpc", host: "10.1.0.2", evict() {} }, 0);
+      other?.verify();
+      assert.ok(other?.take(500_000));
+      await world.pass(100);
+      assert.equal(cancels[0]?.aborted, true);
+    });
+
+  it("the RPC server decodes large arguments in a later turn, and small ones at once", async () => {
+    const clock = new VirtualClock();
+    const tasks: (() => void)[] = [];
+    let calls = 0;
+    Object.assign(clock, { soon: (task: () => void) => tasks.push(task) });
+    const { world } = await serving({ "Test.Count": async () => ++calls }, { clock });
+    for (const length of [10_000, 10]) {
+      const stream = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
+      stream.write(Uint8Array.of(firstByte.consul));
+      stream.write(encodeRequest({ sequence: 1, method: "Test.Count", args: { X: Array(length).fill({}) } }));
+    }
+    await world.pass(100);
+    assert.equal(calls, 1);
+    for (const task of tasks) task();
+    await world.pass(100);
+    assert.equal(calls, 2);
   });
 
   it("the RPC server rate-limits failing TLS handshakes from one address", async () => {
