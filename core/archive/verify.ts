@@ -10,6 +10,7 @@ import { messageOf, rejected } from "../types/errors.ts";
 import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
+import { type StoredRecord, visitRecords } from "./inspect.ts";
 import { Pipe } from "../codec/pipe.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
@@ -123,6 +124,15 @@ export async function dryRunRestore(
     reader.finish();
   });
   return [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
+}
+
+/** Calls `visit` with each record as it is stored. The checksums are compared only at the end. */
+export async function visitArchiveRecords(
+  crypto: Crypto,
+  archive: ArchiveSource,
+  visit: (record: StoredRecord) => void,
+): Promise<void> {
+  await readState(crypto, archive(), (state) => visitRecords(state, visit));
 }
 
 /** Returns a snapshot file with the same state, and with `changes` in its meta.json. */
