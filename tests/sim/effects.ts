@@ -172,7 +172,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
-const ca: CaFields = {
+export const ca: CaFields = {
   key: "k",
   root: {
     id: "i",
