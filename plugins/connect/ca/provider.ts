@@ -155,7 +155,7 @@ export class CaProvider {
   #onChange(): void {
     const { catalog, currentConfig, tls } = this.#options;
     if (currentConfig().autoEncrypt.allowTls) tls.trustAlso(publicCaRoots(catalog.ca).roots.map(({ cert }) => cert));
-    // A restore has taken the record away, and readers of a shared answer never come by `prepare`.
+    // A restore may precede the first root, and readers of a shared answer never call `prepare`.
     if (catalog.ca === undefined && this.#hasReaders) this.prepareSoon();
   }
 }

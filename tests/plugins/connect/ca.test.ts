@@ -6,7 +6,6 @@ import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { connectOf } from "../../support/connect.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;
@@ -132,23 +131,20 @@ describe("the certificate authority", () => {
     assert.deepEqual(await active(), { hours: 10_000, intermediates: [] });
   });
 
-  it("the Connect CA is restored from a snapshot, and reinitialized if the snapshot has no CA", async () => {
+  it("the Connect CA is restored from a snapshot, and kept if the snapshot has no CA", async () => {
     await using agent = await createAgent({ config: { connect } });
     const get = async (path: string) => (await agent.fetch(path)).text();
     const save = async () => (await agent.fetch("/v1/snapshot")).arrayBuffer();
     const restore = async (body: ArrayBuffer) =>
       assert.equal(await (await agent.fetch("/v1/snapshot", { method: "PUT", body })).text(), "");
     const unused = await save();
-    const { activeId } = await rootsAt(agent);
+    const [roots, original] = [await get("/v1/connect/ca/roots"), await save()];
     await configure(agent, { PrivateKey: keys.privateKey });
-    const [rotated, roots] = [await save(), await get("/v1/connect/ca/roots")];
+    const rotated = await get("/v1/connect/ca/roots");
+    assert.ok(rotated !== roots);
     await restore(unused);
-    const anew = await waitFor(
-      () => get("/v1/connect/ca/roots"),
-      (body) => body.includes("RootCert"),
-    );
-    assert.ok(!anew.includes(activeId));
-    await restore(rotated);
+    assert.equal(await get("/v1/connect/ca/roots"), rotated);
+    await restore(original);
     assert.equal(await get("/v1/connect/ca/roots"), roots);
   });
 
