@@ -26,6 +26,7 @@ import { piecesInTurns } from "../time/turns.ts";
 import { type ByteContent, type Bytes, concat, piecesOf } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import { proconsulVersion } from "../version.ts";
+import { withDefaultCa } from "./read-state.ts";
 import { limitArchiveSize, stateBytesMax, writeArchive } from "./format.ts";
 import {
   type ArchiveSource,
@@ -63,6 +64,8 @@ export interface ArchiverOptions {
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly watchMemory?: WatchMemory;
+  /** Whether another datacenter runs Consul 1.9 or later, which copies intentions as entries. */
+  readonly hasEntryReplicas?: () => boolean;
 }
 
 interface ArchiveRestore {
@@ -109,9 +112,10 @@ export class Archiver {
       if (stale && catalog.isNew) throw new AgentError("storage-failed", { message: nothingToSave });
       taken.push(catalog.snapshot("operator"));
       taken.push(catalog.snapshot("operator"));
-      const [measured, content] = taken as [CatalogSnapshot, CatalogSnapshot];
+      const hasEntryReplicas = this.#options.hasEntryReplicas?.() === true;
+      const stateOf = (copy: 0 | 1) => this.#inTurns(taken[copy] as CatalogSnapshot, hasEntryReplicas);
       const wall = clock.wall();
-      const { size, sha256 } = await this.#measure(measured);
+      const { size, sha256 } = await this.#measure(stateOf(0));
       const { term } = raft;
       const id = `${term}-${index}-${wall}`;
       const archiveMeta = { version: 1, id, index, logIndex, term, servers: raft.servers(), size, release: proconsulVersion };
@@ -120,7 +124,7 @@ export class Archiver {
         ...withTransferLimits(
           clock,
           {
-            content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, this.#inTurns(content)),
+            content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, stateOf(1)),
             release,
           },
           watchMemory,
@@ -139,7 +143,7 @@ export class Archiver {
    */
   async restore(source: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
     if (this.#restoring !== undefined) throw anotherRestore();
-    const { clock, logger, crypto } = this.#options;
+    const { catalog, clock, logger, crypto } = this.#options;
     const archive = () => piecesInTurns(clock, source());
     const id = uuid(crypto);
     this.#restoring = id;
@@ -151,7 +155,9 @@ export class Archiver {
       if (summary !== undefined && summary.dropped.size > 0)
         logger.log("warn", "skipping unsupported data in the snapshot", { what: formatDroppedRecords(summary) });
       logger.log("info", "restoring a snapshot", { index });
-      await this.#replay(id, archive, verified, onlyIfNew);
+      // The CA is made at its first use, so a snapshot may have none. A new one would have another
+      // trust domain, and secondary datacenters of Consul could no longer sign.
+      await this.#replay(id, archive, { ...verified, summary: summary && withDefaultCa(summary, catalog.ca) }, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });
     } catch (error) {
       logger.log("error", "failed to restore a snapshot", { error: messageOf(error) });
@@ -170,10 +176,10 @@ export class Archiver {
     if (id !== undefined && id !== this.#restoring) this.#discard(id);
   }
 
-  async #measure(snapshot: CatalogSnapshot): Promise<{ readonly size: number; readonly sha256: Bytes }> {
+  async #measure(state: AsyncIterable<Bytes>): Promise<{ readonly size: number; readonly sha256: Bytes }> {
     const hash = this.#options.crypto.sha256();
     let size = 0;
-    for await (const piece of this.#inTurns(snapshot)) {
+    for await (const piece of state) {
       hash.update(piece);
       size += piece.length;
       if (size > stateBytesMax)
@@ -182,8 +188,8 @@ export class Archiver {
     return { size, sha256: hash.digest() };
   }
 
-  async *#inTurns(snapshot: CatalogSnapshot): AsyncGenerator<Bytes> {
-    yield* piecesInTurns(this.#options.clock, writeState(snapshot, this.#options.crypto));
+  async *#inTurns(snapshot: CatalogSnapshot, hasEntryReplicas: boolean): AsyncGenerator<Bytes> {
+    yield* piecesInTurns(this.#options.clock, writeState(snapshot, this.#options.crypto, hasEntryReplicas));
     snapshot.release();
   }
 

@@ -5,6 +5,9 @@
  * and convert the old records, which then replace the entry. So a state has only one of the two
  * forms: that of 1.8, unless it holds something that 1.8 cannot restore anyway. Neither form has
  * everything of our rows, so Proconsul writes those too, and skips its own converted records.
+ *
+ * In the form of 1.8 every intention gets an ID. If a secondary datacenter of a later Consul has it
+ * without one, its replication fails from then on. So such a federation gets entries.
  */
 import type { ConfigEntryRecord, IntentionRecord } from "../catalog/model/connect-records.ts";
 import { Fields, textOf } from "../codec/fields.ts";
@@ -61,6 +64,7 @@ export function translateIntention(fields: Fields): TranslatedRecord {
 export function* encodeEntriesAndIntentions(
   entries: readonly ConfigEntryRecord[],
   intentions: readonly IntentionRecord[],
+  hasEntryReplicas: boolean,
 ): Generator<ConsulRecord> {
   for (const record of entries) {
     const forConsul = withoutNulls(record.entry as JsonObject) as ConfigEntryRecord["entry"];
@@ -70,6 +74,7 @@ export function* encodeEntriesAndIntentions(
   }
   yield* encodeExtensionRows("intentions", intentions);
   const fitsConsul18 =
+    !(hasEntryReplicas && intentions.some(({ id }) => id === "")) &&
     !entries.some((row) => entryUnsupportedByConsul18(["configEntries", row])) &&
     !intentions.some((row) => entryUnsupportedByConsul18(["intentions", row]));
   if (fitsConsul18) {

@@ -8,6 +8,7 @@
  */
 import { hashSecret } from "../acl/secrets.ts";
 import type { AclTable, AuthMethodRecord, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { CaRecord } from "../catalog/model/ca-records.ts";
 import type { Topic } from "../catalog/model/queries.ts";
 import type { ServiceRecord } from "../catalog/model/records.ts";
 import { sizeOf } from "../catalog/model/size.ts";
@@ -94,6 +95,8 @@ export interface StateSummary {
   readonly dropped: ReadonlyMap<string, number>;
   /** How many services have a virtual IP. Consul gives one to every service in the mesh. */
   readonly virtualIps: number;
+  /** Whether it has a type of record that is written only for Consul 1.9 and later. */
+  readonly hasSystemMetadata: boolean;
 }
 
 /**
@@ -105,6 +108,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   let lastIndex = await reader.head();
   let kvIndex = 0;
   let virtualIps = 0;
+  let hasSystemMetadata = false;
   const indexes = new Map<Topic, LogIndex>();
   const keep = budget(summaryBytesMax);
   const raise = (topic: Topic, index: LogIndex): void => {
@@ -122,6 +126,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
     const { rows = [], lost } = translate(type, value);
     if (lost !== undefined) leave(lost);
     if (type === virtualIpType) virtualIps++;
+    hasSystemMetadata ||= type === recordType.systemMetadata;
     if (caTypes.has(type)) authority.add(type, keep(value));
     for (const row of rows) {
       const index = (row[1] as { readonly modifyIndex?: LogIndex } | null)?.modifyIndex ?? 0;
@@ -142,12 +147,20 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   while (await reader.next(examine));
   const ca = caOf(authority);
   if (ca === "foreign") leave("certificate authorities of another provider or key type");
-  else if (ca !== undefined) {
-    firstRows.push(["ca", ca]);
-    raise(topics.ca, ca.modifyIndex);
-    lastIndex = Math.max(lastIndex, ca.modifyIndex);
-  }
-  return { lastIndex, kvIndex, indexes, firstRows, dropped, virtualIps };
+  const summary = { lastIndex, kvIndex, indexes, firstRows, dropped, virtualIps, hasSystemMetadata };
+  return withDefaultCa(summary, ca === "foreign" ? undefined : ca);
+}
+
+/** Adds `ca` to a state that has none. */
+export function withDefaultCa(summary: StateSummary, ca: CaRecord | undefined): StateSummary {
+  const { firstRows, indexes, lastIndex } = summary;
+  if (ca === undefined || firstRows.some(([table]) => table === "ca")) return summary;
+  return {
+    ...summary,
+    firstRows: [...firstRows, ["ca", ca]],
+    indexes: new Map(indexes).set(topics.ca, Math.max(indexes.get(topics.ca) ?? 0, ca.modifyIndex)),
+    lastIndex: Math.max(lastIndex, ca.modifyIndex),
+  };
 }
 
 /**

@@ -123,7 +123,9 @@ export async function dryRunRestore(
     for await (const frame of frames) reader.push(frame);
     reader.finish();
   });
-  return [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
+  const names = [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
+  const hasIntentionEntries = verified.summary?.hasSystemMetadata && entries.some(([table]) => table === "intentions");
+  return names.length === 0 && hasIntentionEntries ? ["service-intentions"] : names;
 }
 
 /** Calls `visit` with each record as it is stored. The checksums are compared only at the end. */

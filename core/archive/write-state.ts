@@ -37,16 +37,16 @@ import {
 import { isZeroValue } from "../types/json.ts";
 
 /** Yields the state in pieces. Equal snapshots give equal bytes. */
-export function writeState(snapshot: CatalogSnapshot, crypto: Crypto): Generator<Bytes> {
+export function writeState(snapshot: CatalogSnapshot, crypto: Crypto, hasEntryReplicas = false): Generator<Bytes> {
   function* values(): Generator<Encodable> {
     yield { LastIndex: snapshot.lastIndex };
     // In msgpack, a number below 128 is its own byte.
-    for (const record of stateRecords(snapshot, crypto)) yield* record;
+    for (const record of stateRecords(snapshot, crypto, hasEntryReplicas)) yield* record;
   }
   return encodePiecesLazily(values());
 }
 
-function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Generator<ConsulRecord> {
+function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto, hasEntryReplicas: boolean): Generator<ConsulRecord> {
   const { indexes = [], ca = [], configEntries = [], intentions = [], ...others } = tables;
   const encoders = rowEncoders();
   for (const [table, rows] of Object.entries(others)) {
@@ -55,7 +55,11 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto): Ge
     else for (const row of rows) yield encodeRow(row as never);
   }
   for (const record of ca) yield* encodeCaRecords(record as CaRecord, crypto);
-  yield* encodeEntriesAndIntentions([...configEntries] as ConfigEntryRecord[], [...intentions] as IntentionRecord[]);
+  yield* encodeEntriesAndIntentions(
+    [...configEntries] as ConfigEntryRecord[],
+    [...intentions] as IntentionRecord[],
+    hasEntryReplicas,
+  );
   // These come last, because Consul moves its indexes while it restores rows.
   const ownIndexes: unknown[] = [];
   for (const row of indexes) {

@@ -47,7 +47,6 @@ import { applyJoinCode } from "./apply/join-codes.ts";
 import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
 import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
-import { createCa } from "./apply/connect-ca.ts";
 import type { CaRecord } from "./model/ca-records.ts";
 import type { AutopilotRecord, CheckRecord, LeaderTime, LockDelay, NodeRecord } from "./model/records.ts";
 import { CommandRejected } from "./model/command-rejected.ts";
@@ -401,9 +400,6 @@ export class Catalog {
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
     outcome.tables.bump(topics.restore, this.lastIndex);
-    // The CA is made at its first use, so a snapshot may have none. A new one would have another
-    // trust domain, and secondary datacenters of Consul could no longer sign.
-    if (this.ca !== undefined) createCa(outcome.tables, this.lastIndex, this.ca);
     pruneKvHistory(outcome.tables);
     this.#tables = outcome.tables;
     this.watches.abandon();

@@ -5,7 +5,7 @@ import { after } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
-import { waitFor } from "../support/wait-limit.ts";
+import { waitFor, withWaitLimit } from "../support/wait-limit.ts";
 
 const network = `${(await ownPortRange()).network}.31`;
 const folder = temporaryFolder();
@@ -51,6 +51,12 @@ describe("a server with -restore", () => {
     const second = await start(9, ...flags);
     await second.said(/the cluster has state already; not restoring/);
     assert.equal(await firstResponse(second, "GET", "/v1/kv/a?raw"), "200 later");
+  });
+
+  it("after -restore, a blocking query with an index of the lost cluster returns with the restored state", async () => {
+    const server = await start(8, "-bootstrap", `-restore=${recorded("1.21-plain")}`);
+    const response = firstResponse(server, "GET", "/v1/kv/a?raw&index=999999&wait=10m");
+    assert.equal(await withWaitLimit(response, () => "the query still waits"), "200 hello");
   });
 
   it("-restore on one of three new servers blocks reads and writes on all until the snapshot is restored", async () => {

@@ -136,7 +136,7 @@ class Datacenter {
 }
 
 /** A policy, a role, a token, a config entry and an intention, which change together. */
-async function createRecords(primary: Datacenter, secondary: Datacenter) {
+async function createRecords(primary: Datacenter, secondary: Datacenter, hasIntentionEntries: boolean) {
   const policy = await primary.send("PUT acl/policy", { Name: "app" });
   const role = await primary.send("PUT acl/role", { Name: "app" });
   const token = await primary.send("PUT acl/token", {});
@@ -147,7 +147,8 @@ async function createRecords(primary: Datacenter, secondary: Datacenter) {
     (await secondary.send(`GET acl/role/${role.ID}`)).Description,
     (await secondary.send(`GET acl/token/${token.AccessorID}`)).Description,
     (await secondary.send("GET config/service-defaults/db")).Meta.version,
-    (await secondary.send("GET connect/intentions"))[0]?.Description,
+    (await secondary.send("GET connect/intentions?filter=DestinationName==db"))[0]?.Description,
+    ...(hasIntentionEntries ? [(await secondary.send("GET config/service-intentions/api")).Meta?.version] : []),
   ];
   const untilReplicated = async (version: string) => {
     const describeLog = (found: string[]) => `${found}\n${secondary.servers.map(({ output }) => output.slice(-2000)).join("\n")}`;
@@ -164,6 +165,8 @@ async function createRecords(primary: Datacenter, secondary: Datacenter) {
       await primary.send(`PUT acl/token/${token.AccessorID}`, { Description: version, Roles: [{ ID: role.ID }] });
       await primary.send("PUT config", { Kind: "service-defaults", Name: "db", Meta: { version } });
       await primary.send(`PUT connect/intentions/${intention.ID}`, { ...ends, Action: "allow", Description: version });
+      const entry = { Kind: "service-intentions", Name: "api", Sources: [{ Name: "web", Action: "deny" }], Meta: { version } };
+      if (hasIntentionEntries) await primary.send("PUT config", entry);
       await untilReplicated(version);
     },
   };
@@ -217,7 +220,7 @@ export function describeTwoDatacenters(version: string, found: ReturnType<typeof
         primary = new Datacenter("dc1", isOursPrimary ? consulPath : consul, folder);
         secondary = new Datacenter("dc2", isOursPrimary ? consul : consulPath, folder);
         await Promise.all([primary.start(), secondary.start()]);
-        records = await createRecords(primary, secondary);
+        records = await createRecords(primary, secondary, version !== "1.8");
       });
       after(() => Promise.all([...primary.servers, ...secondary.servers].map((server) => server.stop())));
 
@@ -250,6 +253,9 @@ export function describeTwoDatacenters(version: string, found: ReturnType<typeof
           const root = await untilBothSign(primary, secondary);
           for (const program of [datacenter.program === consul ? consulPath : consul, datacenter.program]) {
             await datacenter.moveTo(program);
+            // A secondary of Consul refuses an ID for an intention that it has without one.
+            if (version !== "1.8" && secondary.program === consul)
+              assert.doesNotMatch(await primary.expect(200, "GET config/service-intentions/api"), /LegacyID/);
             await records.change(randomUUID());
             assert.equal(await untilBothSign(primary, secondary), root);
           }

@@ -172,7 +172,7 @@ const commands: { readonly [Kind in Command["kind"]]: (snapshot: Bytes) => reado
   restoreDiscard: () => [[{ kind: "restoreDiscard", id: "r" }]],
   barrier: () => [[{ kind: "barrier" }]],
 };
-export const ca: CaFields = {
+const ca: CaFields = {
   key: "k",
   root: {
     id: "i",

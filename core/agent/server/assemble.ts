@@ -199,15 +199,25 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
 }
 
 /** The work that only the leader does. */
-function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store }: Stores) {
+function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store, queryCache }: Stores) {
   const { runtime, config, currentConfig, nodeId } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, disk, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
   const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
-  const archives = new Archiver({ clock, crypto, logger, catalog, store, raft, watchMemory: () => budget.watchGrowth() });
+  const archives = new Archiver({
+    clock,
+    crypto,
+    logger,
+    catalog,
+    store,
+    raft,
+    watchMemory: () => budget.watchGrowth(),
+    hasEntryReplicas: () => members.members("wan").some(({ tags }) => "ft_si" in tags && !("proconsul" in tags)),
+  });
   const initialRestore = new InitialRestore({
+    queryCache,
     runtime,
     files: options.storage.files,
     config,

@@ -44,6 +44,9 @@ const wokenAtOnceMax = 128;
 /** The size of an encoded response that does not report its own. */
 const defaultResponseBytes = 1024;
 
+/** Not 0, because a caller that keeps its higher index would then ask without a pause. */
+const lostIndexWaitMax: Millis = 1000;
+
 export interface QueryCacheOptions {
   readonly cacheBudget?: CacheBudget | undefined;
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
@@ -91,6 +94,7 @@ export class QueryCache {
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
   readonly #streams: ResultStreams;
+  #lostIndexesDeadline: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueryCacheOptions) {
     this.#options = options;
@@ -396,9 +400,24 @@ export class QueryCache {
 
   #wait(entry: Entry, blockingWait: WaitOptions): Promise<CachedResult<object>> {
     const rejection = this.#waiters.rejectReason(blockingWait.cancel);
-    if (rejection === undefined) return this.#waiters.add(entry, blockingWait);
+    if (rejection === undefined) return this.#waiters.add(entry, this.#shortenedIfAhead(entry, blockingWait));
     this.#dropIfUnused(entry);
     return Promise.reject(rejection);
+  }
+
+  /**
+   * Call this when a new cluster has begun with a snapshot. Agents return with indexes of the lost
+   * cluster, and would keep its state for their whole wait. So until the monotonic time `deadline`,
+   * a query that is ahead of its answer returns soon, with the lower index.
+   */
+  expectLostIndexes(deadline: Millis): void {
+    this.#lostIndexesDeadline = deadline;
+  }
+
+  #shortenedIfAhead(entry: Entry, wait: WaitOptions): WaitOptions {
+    if (wait.minIndex <= entry.index) return wait;
+    const now = this.#options.clock.monotonic();
+    return now < this.#lostIndexesDeadline ? { ...wait, deadline: Math.min(wait.deadline, now + lostIndexWaitMax) } : wait;
   }
 
   #onDue(entry: Entry, now: Millis): void {

@@ -32,6 +32,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
+import type { QueryCache } from "./blocking-queries.ts";
 import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
@@ -49,6 +50,7 @@ export interface InitialRestoreOptions {
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
   readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership" | "servers">;
+  readonly queryCache: Pick<QueryCache, "expectLostIndexes">;
   readonly archives: Pick<Archiver, "restore">;
 }
 
@@ -161,8 +163,9 @@ export class InitialRestore {
   /** Called at every server for each command that it has applied. */
   onApplied({ kind }: Command): void {
     if (kind === "restoreBegin") this.#isRestoring = this.#options.catalog.isNew;
-    if (kind === "restoreEnd" && this.#isRestoring)
-      this.#rejoinDeadline = this.#options.runtime.clock.monotonic() + rejoinTimeout;
+    if (kind !== "restoreEnd" || !this.#isRestoring) return;
+    this.#rejoinDeadline = this.#options.runtime.clock.monotonic() + rejoinTimeout;
+    this.#options.queryCache.expectLostIndexes(this.#rejoinDeadline);
   }
 
   /**

@@ -7,6 +7,8 @@ import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
 import { createLeader } from "../../support/leader.ts";
 import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
+import { dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
@@ -35,6 +37,7 @@ class World {
   readonly snapshots: Archiver;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};
+  hasEntryReplicas = false;
   #index = 100;
   #ids = 0;
 
@@ -56,6 +59,7 @@ class World {
       clock: this.clock,
       crypto: { ...createCrypto(), randomBytes: (length) => new Uint8Array(length).fill(++this.#ids) },
       logger,
+      hasEntryReplicas: () => this.hasEntryReplicas,
     });
   }
 
@@ -91,6 +95,22 @@ class World {
 }
 
 describe("snapshot save and restore", () => {
+  it("a snapshot has intentions without IDs as entries, and says so, only if a later Consul replicates them", async () => {
+    const [world, crypto] = [new World(), createCrypto()];
+    const entry = parseEntry({ Kind: "service-intentions", Name: "db", Sources: [{ Name: "web", Action: "deny" }] });
+    world.apply({ kind: "configEntryPut", entry });
+    const unsupportedByConsul18 = async () => {
+      const archive = await world.archive();
+      const source = async function* () {
+        yield archive;
+      };
+      return dryRunRestore(crypto, source, await verifyArchive(crypto, source));
+    };
+    assert.deepEqual(await unsupportedByConsul18(), []);
+    world.hasEntryReplicas = true;
+    assert.deepEqual(await unsupportedByConsul18(), ["service-intentions"]);
+  });
+
   it("snapshot save allows three at a time and frees a slot on release", async () => {
     const world = new World();
     const open: SavedSnapshot[] = [];

@@ -7,7 +7,6 @@ import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { ca } from "../../sim/effects.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { checkFields } from "../../support/registration.ts";
 import { anyCommand } from "./random-commands.ts";
@@ -74,18 +73,6 @@ describe("restoring an operator's snapshot", () => {
     server.apply(set("a", "changed"), set("c", "3"));
     assert.deepEqual(server.apply(...restoring(backup)), { kind: "done" });
     assert.deepEqual([server.value("a"), server.value("b"), server.value("c")], ["1", "2", undefined]);
-  });
-
-  it("a snapshot restore keeps the current CA only if the snapshot has none", () => {
-    const server = new Server();
-    const beforeFirstUse = server.backup();
-    server.apply({ kind: "caCreate", ...ca });
-    const withCa = server.backup();
-    server.apply({ kind: "caReplace", ca: { ...ca, key: "rotated" }, index: server.catalog.lastIndex });
-    assert.deepEqual(server.apply(...restoring(beforeFirstUse)), { kind: "done" });
-    assert.equal(server.restarted().catalog.ca?.key, "rotated");
-    assert.deepEqual(server.apply(...restoring(withCa)), { kind: "done" });
-    assert.equal(server.catalog.ca?.key, ca.key);
   });
 
   it("an onlyIfNew snapshot restore is rejected if a leader is established before any of its steps", () => {

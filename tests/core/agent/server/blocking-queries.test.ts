@@ -335,3 +335,18 @@ describe("QueryCache", () => {
     assert.equal(world.catalog.watches.topicCount, 0);
   });
 });
+
+describe("a cluster that has begun with a snapshot", () => {
+  it("QueryCache answers a query that is ahead of its result after a second, but only until the given deadline", async () => {
+    const world = new World();
+    world.set("a", "restored");
+    world.queryCache.expectLostIndexes(world.clock.monotonic() + 1000);
+    const [ahead, current] = [world.begin(world.key("a"), 2), world.begin(world.key("a"), 1)];
+    await world.clock.advance(999);
+    assert.equal(ahead.page, undefined);
+    await world.clock.advance(1);
+    const late = world.begin(world.key("a"), 2);
+    await world.clock.advance(60_000);
+    assert.deepEqual([ahead.index, current.index, late.index], [1, undefined, undefined]);
+  });
+});
