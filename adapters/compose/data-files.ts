@@ -12,6 +12,7 @@ import { durableMarkFileName } from "../shared/wal-mark.ts";
 import { saltBytes } from "../shared/wal.ts";
 import { defaultSectorBytes } from "../shared/wal-tear.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
+import { measureFileSystem } from "../node-api/disk-space.ts";
 import { tryFlock } from "../node-api/file-lock.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
 import { withFileHandle, nodeFileSystem, openRegularFile } from "../node-api/file-system.ts";
@@ -60,11 +61,11 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       return own.isDirectory() && own.dev !== (await fs().promises.stat(`${path}/..`)).dev;
     },
 
-    async modifiedAt(path: string): Promise<number | undefined> {
-      return (await host.stat(path)) && (await fs().promises.stat(path)).mtimeMs;
+    async freeBytes(path: string): Promise<number | undefined> {
+      const space = await measureFileSystem(path);
+      return space?.lacksInodes ? 0 : space?.freeBytes;
     },
 
-    freeBytes,
     readPart,
     readSnapshotServers,
 
@@ -86,14 +87,6 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       }));
     },
   };
-}
-
-async function freeBytes(path: string): Promise<number | undefined> {
-  if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
-  const { bsize, blocks, bavail, files, ffree } = await nodeFileSystem.statfs(path);
-  // Some network and FUSE file systems answer with zeros.
-  if (!(blocks > 0 && bsize > 0)) return undefined;
-  return files > 0 && ffree === 0 ? 0 : bavail * bsize;
 }
 
 async function readPart(path: string, at: number, length: number): Promise<Bytes> {

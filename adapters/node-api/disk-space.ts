@@ -31,22 +31,33 @@ export function diskSpaceMeter({ root, log, snapshots }: Folders): (() => Promis
   return async () => {
     const [logBefore, snapshotsBefore] = [await sizesIn(log), await sizesIn(snapshots)];
     // The folder raft may be a volume of its own, and the first start has not made it yet.
-    const { bsize, blocks, bavail } = (await unlessMissing(fs.statfs(log))) ?? (await fs.statfs(root));
-    // Some network and FUSE file systems answer with zeros.
-    if (!(blocks > 0 && bsize > 0)) return undefined;
+    const space = await measureFileSystem(log).catch((error: unknown) =>
+      errnoOf(error) === "ENOENT" ? measureFileSystem(root) : Promise.reject(error),
+    );
+    if (space === undefined) return undefined;
     const [logSizes, snapshotSizes] = [await sizesIn(log), await sizesIn(snapshots)];
     const usedBytes = sumOf(logSizes.values()) + sumOf(snapshotSizes.values());
-    const measured = Math.max(0, Math.min(sizeBytesMax, bavail * bsize)) + usedBytes;
+    const measured = space.freeBytes + usedBytes;
     const errorMax = differenceOf(logBefore, logSizes) + differenceOf(snapshotsBefore, snapshotSizes);
     capacity = Math.min(Math.max(capacity ?? measured, measured - errorMax, usedBytes), measured + errorMax);
     const [newest = ""] = snapshotNamesNewestFirst([...snapshotSizes.keys()]);
     return {
-      totalBytes: Math.min(sizeBytesMax, blocks * bsize),
+      totalBytes: space.totalBytes,
       freeBytes: capacity - usedBytes,
       usedBytes,
       reclaimableBytes: sumOf(snapshotSizes.values()) - (snapshotSizes.get(newest) ?? 0),
     };
   };
+}
+
+/** Returns undefined if the system does not tell, or if this process may not ask. */
+export async function measureFileSystem(path: string) {
+  if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
+  const { bsize, blocks, bavail, files, ffree } = await fs.statfs(path);
+  // Some network and FUSE file systems answer with zeros.
+  if (!(blocks > 0 && bsize > 0)) return undefined;
+  const bytesOf = (count: number): number => Math.max(0, Math.min(sizeBytesMax, count * bsize));
+  return { totalBytes: bytesOf(blocks), freeBytes: bytesOf(bavail), lacksInodes: files > 0 && ffree === 0 };
 }
 
 /** Asks for one file at a time, so that a disk that hangs holds only one thread. */

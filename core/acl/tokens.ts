@@ -67,7 +67,7 @@ export function findAgentToken(
 }
 
 /** A hash of the node's name, whose case the catalog ignores, as four groups of a UUID. */
-function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
+export function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
   const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldCase(node)}`));
   return toHex(hash.digest().subarray(0, 10)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }

@@ -11,3 +11,15 @@ export const consulStartBlockerFile = {
   name: "raft/raft.db/README",
   text: "This is Proconsul's log. Before you start Consul here, run consul migrate back.\n",
 } as const;
+
+/** A move that was given up may have used this many terms, and still ranks below the next one. */
+const termsPerIndex = 1024;
+
+/**
+ * The term at which the servers continue after a move with this snapshot. A server that was down
+ * may start on an earlier log, which must lose every election. That log may also be of a move that
+ * was given up, whose snapshot had about the same term, but a lower index.
+ */
+export function termAfterMove({ term, index }: { readonly term: number; readonly index: number }): number {
+  return term + index * termsPerIndex;
+}

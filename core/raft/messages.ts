@@ -228,9 +228,10 @@ export type RaftInput =
   | { readonly kind: "peerConnected"; readonly peer: NodeId }
   /**
    * Bootstraps a cluster with this configuration and campaigns at once. Ignored if this server
-   * already has a log, a snapshot or a leader. Only one server of a cluster may do this.
+   * already has a log, a snapshot or a leader. Servers that do this must have the same one.
+   * Elections begin above `term`, by default 1.
    */
-  | { readonly kind: "bootstrap"; readonly configuration: Configuration }
+  | { readonly kind: "bootstrap"; readonly configuration: Configuration; readonly term?: Term }
   /**
    * A message to this server could not be delivered. Entries that were sent without waiting for
    * acknowledgements may be lost.

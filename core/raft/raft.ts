@@ -207,7 +207,7 @@ export class RaftMachine implements Machine<RaftInput> {
         beginTransfer(raft, input.to);
         break;
       case "bootstrap":
-        this.#onBootstrap(input.configuration);
+        this.#onBootstrap(input.configuration, input.term);
         break;
       case "peerGone":
         if (raft.leader === input.peer && raft.role === "follower") onLeaderGone(raft);
@@ -463,9 +463,10 @@ export class RaftMachine implements Machine<RaftInput> {
    * Does the same as the option `bootstrap`, on a running machine. No other server can lead yet, so
    * this one campaigns without waiting for a timeout.
    */
-  #onBootstrap(configuration: Configuration): void {
+  #onBootstrap(configuration: Configuration, term = 1): void {
     const raft = this.#raft;
     if (raft.log.last > 0 || raft.leader !== undefined) return;
+    if (raft.term < term) raft.changeHardState(term, undefined);
     this.#bootstrap(configuration);
     onConfigurationChanged(raft);
     if (raft.isVoter) onElectionTimeout(raft);

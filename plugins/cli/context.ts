@@ -72,8 +72,6 @@ export interface DataDirectoryAccess {
   isMountPoint(path: string): Promise<boolean>;
   /** The room for new files in a folder. Undefined if the system does not tell. */
   freeBytes(path: string): Promise<number | undefined>;
-  /** The wall time of the last write, in milliseconds. Undefined if the file is missing. */
-  modifiedAt(path: string): Promise<number | undefined>;
   /** The Raft configuration in a file of Proconsul's folder `snapshots`. */
   readSnapshotServers(path: string): Promise<ArchiveMeta["servers"]>;
   /** Returns fewer bytes at the end of the file. */

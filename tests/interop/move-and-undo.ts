@@ -96,6 +96,17 @@ async function expectUndoRefused(): Promise<void> {
     );
 }
 
+async function moveTwiceWithoutThirdServer(between: string, ...[first, second]: [string, string]): Promise<void> {
+  await stop(3);
+  await write();
+  await save();
+  await migrate(first, 1, 2);
+  await start(between, 1, 2);
+  await write();
+  await save();
+  await migrate(second, 1, 2);
+}
+
 export function describeMoveAndUndo(found: { readonly path: string } | { readonly missing: string }): void {
   const consul = "path" in found ? found.path : "";
   describe("a move with one server down", { skip: "missing" in found && found.missing }, () => {
@@ -157,5 +168,35 @@ export function describeMoveAndUndo(found: { readonly path: string } | { readonl
       await start(consulPath, 3);
       await expectThirdServer();
     });
+
+    testOutdatedLogs(consul);
+  });
+}
+
+function testOutdatedLogs(consul: string): void {
+  it("a server of Proconsul that missed a move back and in is not elected, and follows once prepared", async () => {
+    await moveTwiceWithoutThirdServer(consul, "back", "in");
+    await start(consulPath, 3);
+    await start(consulPath, 1);
+    await agent(1).said(/its log is from before the move/);
+    await start(consulPath, 2);
+    await expectAllKeys();
+    await agent(3).said(/contradicts this server's entry/);
+    await agent(3).ended();
+    await migrate("in", 3);
+    await start(consulPath, 3);
+    await expectThirdServer();
+  });
+
+  it("a server of Consul that missed a move in and back is not elected, and gets the later writes", async () => {
+    await stopAndSave([1, 2, 3].map(agent), file);
+    await migrate("back", 1, 2, 3);
+    await start(consul, 1, 2, 3);
+    await write();
+    await expectThirdServer();
+    await moveTwiceWithoutThirdServer(consulPath, "in", "back");
+    await start(consul, 1, 3);
+    await expectAllKeys();
+    await expectThirdServer();
   });
 }

@@ -11,7 +11,7 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../catalog/model/commands.ts";
-import type { NodeRecord } from "../../catalog/model/records.ts";
+import { networkSegmentMetaKey, type NodeRecord } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { formatIp, parseIp } from "../../go/ip.ts";
 import type { Peers } from "../../peers/peers.ts";
@@ -23,9 +23,6 @@ import { standaloneMember } from "../members/tags.ts";
 import { isFollowerUnreachable } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
-
-/** Every agent, also Consul's, registers its node with this key in its metadata. */
-export const networkSegmentMetaKey = "consul-network-segment";
 
 export interface NodeIdentityGuardOptions {
   readonly clock: Clock;

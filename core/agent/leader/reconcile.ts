@@ -18,7 +18,13 @@ import type { Member } from "../../api/cluster.ts";
 import { dependsOnNodeHealth } from "../../catalog/apply/sessions.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { serfHealth } from "../../catalog/model/check-ids.ts";
-import type { CheckFields, CheckStatus, NodeRecord, ServiceFields } from "../../catalog/model/records.ts";
+import {
+  type CheckFields,
+  type CheckStatus,
+  networkSegmentMetaKey,
+  type NodeRecord,
+  type ServiceFields,
+} from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
@@ -28,7 +34,7 @@ import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember, startTag } from "../members/tags.ts";
-import { networkSegmentMetaKey, type NodeIdentityGuard, isSameHost } from "./identities.ts";
+import { type NodeIdentityGuard, isSameHost } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 import { foldCase, sameName } from "../../types/names.ts";
 

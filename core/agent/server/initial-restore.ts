@@ -21,10 +21,9 @@ import { archiveBytesMax, readArchive } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { migrationSnapshotPath } from "../../config/migration.ts";
+import { migrationSnapshotPath, termAfterMove } from "../../config/migration.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
-import type { RaftServer } from "../../raft/messages.ts";
 import { majority } from "../../raft/quorum.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -33,7 +32,7 @@ import type { StringMap } from "../../types/json.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
+import type { InitialRaftState, RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
 
 /** How long the agents in the snapshot have to find the new servers. They try every 30 seconds. */
@@ -59,6 +58,7 @@ export class InitialRestore {
   #isPartial: boolean;
   /** True if the file is that of `consul migrate in`. */
   #isPrepared = false;
+  #digest: string | undefined;
   #isRestoring = false;
   #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
 
@@ -101,7 +101,8 @@ export class InitialRestore {
         await dryRunRestore(runtime.crypto, archive, verified);
         await markAsProconsul(files);
       }
-      return { restore: toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength) };
+      this.#digest = toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength);
+      return { restore: this.#digest };
     } catch (cause) {
       // The operator may delete the file once it is restored.
       if (!isFirst) return {};
@@ -109,13 +110,13 @@ export class InitialRestore {
     }
   }
 
-  /** Reads the first Raft configuration. Undefined unless `consul migrate in` left a snapshot. */
-  get initialServers(): (() => Promise<readonly RaftServer[]>) | undefined {
+  /** Undefined unless `consul migrate in` left a snapshot. */
+  get readInitialState(): (() => Promise<InitialRaftState>) | undefined {
     if (!this.#isPrepared) return undefined;
     return async () => {
       const { content, compression } = await this.#read();
-      return (await readArchive(this.#options.runtime.crypto, openArchive(content, compression)(), { onState: () => {} }))
-        .servers;
+      const meta = await readArchive(this.#options.runtime.crypto, openArchive(content, compression)(), { onState: () => {} });
+      return { servers: meta.servers, term: termAfterMove(meta) };
     };
   }
 
@@ -129,14 +130,21 @@ export class InitialRestore {
       .filter((member) => "restore" in member.tags && member.status !== "left" && serverOf(member, config.datacenter));
     // After a restart, the catalog looks new until the log is applied.
     await raft.whenApplied(await raft.readIndex(), readTimeout);
+    const voters = raft.servers().filter(({ voter }) => voter);
+    const missing = voters.filter(({ id }) => !holders.some(({ tags }) => tags["id"] === id && tags["restore"] === this.#digest));
+    // The others do not matter then. One that missed this move announces the file of an earlier one.
+    const hasMajority = this.#isPrepared && voters.length - missing.length >= majority(voters.length);
     if (!catalog.isNew) {
       if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
-    } else if (new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
+    } else if (!hasMajority && new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
       const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
       const remedy = this.#isPrepared ? 'Stop them, and run "consul migrate undo" and "consul migrate in"' : "Restart them";
       throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). ${remedy} with the same one`);
     } else if (this.#file !== "") {
-      if (this.#isPrepared) this.#requireMajority(holders.map(({ tags }) => tags["id"]));
+      if (this.#isPrepared && !hasMajority)
+        throw new Error(
+          `waiting for a majority of the voters to have the snapshot. Prepare these with "consul migrate in", and let them join: ${missing.map(({ address }) => address).join(", ")}`,
+        );
       const { content, compression } = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
       await archives.restore(openArchive(content, compression), { partial: this.#isPartial, onlyIfNew: true });
@@ -147,15 +155,6 @@ export class InitialRestore {
         holders.map(({ name }) => name).join(", ") || "the server that began the restore is gone. Start a server with that flag";
       throw new Error(`waiting for a server with -restore to restore its snapshot: ${names}`);
     }
-  }
-
-  #requireMajority(holders: readonly (string | undefined)[]): void {
-    const voters = this.#options.raft.servers().filter(({ voter }) => voter);
-    const missing = voters.filter(({ id }) => !holders.includes(id)).map(({ address }) => address);
-    if (voters.length - missing.length < majority(voters.length))
-      throw new Error(
-        `waiting for a majority of the voters to have the snapshot. Prepare these with "consul migrate in", and let them join: ${missing.join(", ")}`,
-      );
   }
 
   /** Called at every server for each command that it has applied. */

@@ -139,7 +139,7 @@ export class Server implements Role {
         onWriteFailure: () => this.#components.store.onLeader(),
         onFatal: (error) => this.#onFatal(error),
       },
-      initialRestore.initialServers,
+      initialRestore.readInitialState,
     );
     this.#components.lag.onLeader();
     const configured = raft.servers().find(({ id }) => id === this.#options.nodeId)?.address;

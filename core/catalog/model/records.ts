@@ -196,3 +196,6 @@ export interface LockDelay {
  * machine has no clock.
  */
 export type LeaderTime = EpochMillis;
+
+/** Every agent, also Consul's, registers its node with this key in its metadata. */
+export const networkSegmentMetaKey = "consul-network-segment";

@@ -11,7 +11,12 @@ import {
   rewriteArchiveMeta,
 } from "../../../core/archive/verify.ts";
 import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
-import { consulPeersInfoPhrase, migrationSnapshotPath, consulStartBlockerFile } from "../../../core/config/migration.ts";
+import {
+  consulPeersInfoPhrase,
+  migrationSnapshotPath,
+  consulStartBlockerFile,
+  termAfterMove,
+} from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
@@ -25,6 +30,7 @@ import {
   requireAcceptedSettings,
   type ServerSettings,
 } from "../migrate/configuration.ts";
+import { encodeEmptyLog } from "../migrate/bolt.ts";
 import { Crc64 } from "../migrate/crc64.ts";
 import { writeFileAtomically } from "../migrate/directory.ts";
 import { lossesOfSecondaries, readFederation } from "../migrate/federation.ts";
@@ -253,9 +259,8 @@ async function move(
 /** Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. */
 async function writeForConsul(context: CliContext, raft: string, content: Bytes, saved: ArchiveMeta): Promise<void> {
   const { host, crypto, compression } = context;
-  // Consul's servers start without a term, so their first entries have the term 1. A snapshot of
-  // a higher term would look newer than those entries in an election.
-  const meta = { ...saved, term: 1, id: `1-${saved.index}-0` };
+  const term = termAfterMove(saved);
+  const meta = { ...saved, term, id: `${term}-${saved.index}-0` };
   const folder = `${raft}/snapshots/${meta.id}`;
   const crc = new Crc64();
   await host.makeDirectory(folder);
@@ -269,6 +274,8 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
     `${folder}/meta.json`,
     utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
   );
+  // Consul takes its term from the log's store, and this is the only store that all versions read.
+  await writeFileAtomically(host, `${raft}/raft.db`, encodeEmptyLog(term));
   // This file keeps Proconsul out. Without it, Consul would also delete a peers.json unread.
   const info = `${consulPeersInfoPhrase} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
   await writeFileAtomically(host, `${raft}/peers.info`, utf8(info));

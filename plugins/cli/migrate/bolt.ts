@@ -1,5 +1,5 @@
 /**
- * Reads one bucket of a BoltDB file, in which Consul keeps its log. Numbers are little-endian.
+ * Reads and creates the BoltDB file in which Consul keeps its log. Numbers are little-endian.
  *
  *   page             id 8 │ flags 2 │ count 2 │ further pages 4 │ elements of 16 bytes │ keys and values
  *   branch element   position of the key 4 │ length of the key 4 │ page 8
@@ -9,7 +9,7 @@
  * A position counts from its element. Pages 0 and 1 are meta pages, of which the valid one with the
  * later transaction counts.
  */
-import { type Bytes, compareBytes, equalBytes, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, compareBytes, concat, equalBytes, utf8 } from "../../../core/types/bytes.ts";
 
 /** Returns fewer bytes at the end of the file. */
 export type ReadFileRange = (at: number, length: number) => Promise<Bytes>;
@@ -18,10 +18,12 @@ type Pair = readonly [key: Bytes, value: Bytes];
 const magic = 0xed0cdaed;
 const headerBytes = 16;
 const elementBytes = 16;
-const [branchPage, leafPage] = [1, 2];
+const [branchPage, leafPage, metaPage, freeListPage] = [1, 2, 4, 16];
+const formatVersion = 2;
+const bucketElement = 1;
 /** A meta page has these bytes after its header, and then their checksum. */
 const metaBytes = 56;
-const pageSizes = [4096, 8192, 16_384, 32_768, 65_536];
+const pageSizes = [4096, 8192, 16_384, 32_768, 65_536] as const;
 /** The limits for a corrupt file. No tree is so deep, and no page with its overflow so long. */
 const depthMax = 32;
 const pageBytesMax = 256 * 1024 * 1024;
@@ -64,6 +66,37 @@ export async function* readBucket(read: ReadFileRange, name: string, from: Bytes
   throw new Error(`the BoltDB file has no bucket "${name}"`);
 }
 
+/** Returns a file `raft.db` with an empty log, and with this current term. */
+export function encodeEmptyLog(term: number): Bytes {
+  const [pageSize] = pageSizes;
+  const [freeList, root, pageCount] = [2, 3, 4];
+  const value = new Uint8Array(8);
+  dataViewOf(value).setBigUint64(0, BigInt(term));
+  const bucket = (name: string, ...pairs: Pair[]): Pair => [utf8(name), concat([new Uint8Array(16), encodeLeaf(0, 0, pairs)])];
+  const meta = encodeWords(magic, formatVersion, pageSize, 0, root, 0, 0, 0, freeList, 0, pageCount, 0, 0, 0, 0, 0);
+  dataViewOf(meta).setBigUint64(metaBytes, fnv1a(meta.subarray(0, metaBytes)), true);
+  const file = new Uint8Array(pageCount * pageSize);
+  for (const id of [0, 1]) file.set(concat([encodeWords(id, 0, metaPage, 0), meta]), id * pageSize);
+  file.set(encodeWords(freeList, 0, freeListPage, 0), freeList * pageSize);
+  file.set(encodeLeaf(root, bucketElement, [bucket("conf", [utf8("CurrentTerm"), value]), bucket("logs")]), root * pageSize);
+  return file;
+}
+
+function encodeLeaf(id: number, flags: number, pairs: readonly Pair[]): Bytes {
+  const elements = pairs.map(([key, value], at) => {
+    const position = (pairs.length - at) * elementBytes + concat(pairs.slice(0, at).flat()).length;
+    return encodeWords(flags, position, key.length, value.length);
+  });
+  return concat([encodeWords(id, 0, leafPage | (pairs.length << 16), 0), ...elements, ...pairs.flat()]);
+}
+
+/** Each word has four bytes. */
+function encodeWords(...words: number[]): Bytes {
+  const bytes = new Uint8Array(4 * words.length);
+  for (const [at, word] of words.entries()) dataViewOf(bytes).setUint32(4 * at, word, true);
+  return bytes;
+}
+
 async function latestMeta(read: ReadFileRange): Promise<{ readonly pageSize: number; readonly root: number }> {
   let latest: { pageSize: number; root: number; transaction: number } | undefined;
   // The first meta page may be torn, and then does not say where the second one is.
@@ -73,7 +106,7 @@ async function latestMeta(read: ReadFileRange): Promise<{ readonly pageSize: num
     const view = dataViewOf(meta);
     if (view.getUint32(0, true) !== magic || view.getBigUint64(metaBytes, true) !== fnv1a(meta.subarray(0, metaBytes))) continue;
     const found = { pageSize: view.getUint32(8, true), root: numberAt(meta, 16), transaction: numberAt(meta, 48) };
-    const isAtExpectedOffset = at === 0 ? pageSizes.includes(found.pageSize) : at === found.pageSize;
+    const isAtExpectedOffset = at === 0 ? pageSizes.some((size) => size === found.pageSize) : at === found.pageSize;
     if (isAtExpectedOffset && found.transaction > (latest?.transaction ?? -1)) latest = found;
   }
   if (latest === undefined) throw new Error("the BoltDB file has no valid meta page");

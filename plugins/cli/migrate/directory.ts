@@ -12,6 +12,7 @@ import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { probePort } from "../port-probe.ts";
 import type { ServerSettings } from "./configuration.ts";
+import type { UserValue } from "./effects.ts";
 import { consulLogStoreFiles, type Disk, listDirectory, type ConsulOrProconsul, detectLogOwner } from "./logs.ts";
 
 export interface DirectoryOptions {
@@ -21,7 +22,6 @@ export interface DirectoryOptions {
 }
 
 export interface DataDirectory extends Disk, DirectoryOptions {
-  readonly context: CliContext;
   readonly path: string;
 }
 
@@ -38,8 +38,10 @@ export interface MoveRecord {
 export interface MoveStart {
   /** Node IDs. */
   readonly voters: readonly string[];
-  /** The names of the nodes that have an agent. */
+  /** The names of the nodes whose agent is alive. */
   readonly agents: readonly string[];
+  readonly values: readonly UserValue[];
+  readonly datacenter: string | undefined;
   readonly hasCa: boolean;
   /** The address of this server. */
   readonly address: string | undefined;
@@ -124,6 +126,10 @@ export function otherProgram(program: ConsulOrProconsul): ConsulOrProconsul {
 
 export function keptLogName(program: ConsulOrProconsul): string {
   return `raft.${program.toLowerCase()}`;
+}
+
+export function undoneLogName(program: ConsulOrProconsul): string {
+  return `raft.undone-${program.toLowerCase()}`;
 }
 
 /** The name of the log of `program` that a move has set aside, if there is one. */

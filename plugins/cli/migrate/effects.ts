@@ -1,22 +1,28 @@
 /** Sorts the commands in a log of either program by what would be lost with them. */
+import { agentAccessorPrefix } from "../../../core/acl/tokens.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
-import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { Command, RegisterCommand } from "../../../core/catalog/model/commands.ts";
+import { networkSegmentMetaKey, type ServiceFields } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import type { Crypto } from "../../../core/ports/mod.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 
 export type Effect =
   | { readonly kind: "configuration"; readonly servers: ArchiveMeta["servers"] }
-  /** `isAgent` is true if the command has the check that a leader gives to members of gossip. */
+  /** A registration in the form that agents or leaders send. Any other is a write. */
   | {
       readonly kind: "register";
       readonly node: string;
       readonly id: string;
       readonly datacenter: string;
-      readonly isAgent: boolean;
+      /** A leader's word on a member of gossip. Undefined if the agent sent the registration. */
+      readonly isAlive: boolean | undefined;
+      readonly values: readonly UserValue[];
     }
-  | { readonly kind: "deregister"; readonly node: string }
+  | { readonly kind: "deregister"; readonly node: string; readonly isWholeNode: boolean }
+  | { readonly kind: "builtInPolicies"; readonly values: readonly UserValue[] }
   | { readonly kind: PlainEffect };
 
 type PlainEffect =
@@ -30,18 +36,43 @@ type PlainEffect =
   | "caRoots" //              the same, and it ends that creation
   | "write";
 
-const builtInPolicyNames: ReadonlySet<string> = new Set(["global-management", "builtin/global-read-only"]);
-const isBuiltInId = (id: string): boolean => /^0{8}(-0{4}){3}-0{11}[12]$/.test(id);
+/** A part of a record that agents or servers write again, but in which they keep a user's change. */
+export type UserValue = readonly [key: string, value: string];
 
-export function proconsulEffect(command: Command): Effect {
-  if (command.kind === "register") {
-    const { node, id, datacenter, checks } = command;
-    return { kind: "register", node, id, datacenter, isAgent: checks.some((check) => check.checkId === serfHealth) };
-  }
-  if (command.kind === "deregister") return { kind: "deregister", node: command.node };
+export function tagsValue(
+  node: string,
+  service: { readonly id: string; readonly tags: readonly unknown[] | undefined },
+): UserValue {
+  return [JSON.stringify([node, service.id]), JSON.stringify(service.tags ?? [])];
+}
+
+export function policyValue({ id, name, description }: Readonly<Record<"id" | "name" | "description", string>>): UserValue {
+  return [id, `${name} ${description}`];
+}
+
+export const isBuiltInId = (id: string): boolean => /^0{8}(-0{4}){3}-0{11}[12]$/.test(id);
+
+interface Registration extends Pick<RegisterCommand, "node" | "id" | "datacenter" | "nodeMeta"> {
+  readonly service: Pick<ServiceFields, "id" | "tags" | "enableTagOverride"> | undefined;
+  readonly checks: readonly { readonly checkId: string; readonly status: string }[];
+}
+
+function registrationEffect({ node, id, datacenter, nodeMeta, service, checks }: Registration): Effect {
+  const health = checks.find(({ checkId }) => checkId === serfHealth);
+  const isOfLeader = health !== undefined && checks.length === 1 && (service === undefined || service.id === "consul");
+  const isOfAgent = health === undefined && service?.id !== "consul" && nodeMeta?.[networkSegmentMetaKey] !== undefined;
+  if (id === "" || !(isOfLeader || isOfAgent)) return { kind: "write" };
+  const values = service?.enableTagOverride ? [tagsValue(node, service)] : [];
+  return { kind: "register", node, id, datacenter, isAlive: health && health.status === "passing", values };
+}
+
+export function proconsulEffect(crypto: Crypto, command: Command): Effect {
+  if (command.kind === "register") return registrationEffect(command);
+  if (command.kind === "deregister")
+    return { kind: "deregister", node: command.node, isWholeNode: !command.serviceId && !command.checkId };
   if (["coordinates", "tombstonesReap"].includes(command.kind)) return { kind: "none" };
   if (command.kind === "restoreEnd") return { kind: command.onlyIfNew ? "initialRestore" : "write" };
-  if (isAutomatic(command)) return { kind: "automatic" };
+  if (isAutomatic(crypto, command)) return { kind: "automatic" };
   const isGlobal =
     command.kind === "aclPut" && command.table === "tokens"
       ? !command.record.isLocal
@@ -51,11 +82,15 @@ export function proconsulEffect(command: Command): Effect {
   return { kind: isGlobal ? "global" : "write" };
 }
 
-function isAutomatic(command: Command): boolean {
+function isAutomatic(crypto: Crypto, command: Command): boolean {
   if (command.kind === "autopilot") return command.index === 0;
   if (command.kind !== "aclPut")
     return ["barrier", "lockDelaysEnd", "caCreate", "restoreBegin", "restoreChunk", "restoreDiscard"].includes(command.kind);
-  const isServerToken = command.table === "tokens" && command.record.description.startsWith("Agent token of the server ");
+  const isServerToken =
+    command.table === "tokens" &&
+    command.record.nodeIdentities.some((server) =>
+      command.record.id.startsWith(agentAccessorPrefix(crypto, { ...server, role: "server" })),
+    );
   return command.index === 0 && (isServerToken || isBuiltInId(command.record.id));
 }
 
@@ -96,22 +131,35 @@ export function consulEffect(command: Bytes): Effect {
 }
 
 function consulRequestEffect(type: number, request: Fields): Effect {
-  const all = (name: string, holds: (item: Fields) => boolean) => request.list(name).every((item) => holds(new Fields(item)));
+  const list = (name: string) => request.list(name).map((item) => new Fields(item));
   if (type === consulType.register) {
-    const isAgent = request.fields("Check").text("CheckID") === serfHealth;
-    return {
-      kind: "register",
+    const service = request.fields("Service");
+    const id = service.text("ID") || service.text("Service");
+    return registrationEffect({
       node: request.text("Node"),
       id: request.text("ID"),
       datacenter: request.text("Datacenter"),
-      isAgent,
-    };
+      nodeMeta: request.textMap("NodeMeta"),
+      service: id === "" ? undefined : { id, tags: service.texts("Tags"), enableTagOverride: service.flag("EnableTagOverride") },
+      checks: [request.fields("Check"), ...list("Checks")]
+        .map((check) => ({ checkId: check.text("CheckID"), status: check.text("Status") }))
+        .filter(({ checkId }) => checkId !== ""),
+    });
   }
-  if (type === consulType.deregister) return { kind: "deregister", node: request.text("Node") };
+  if (type === consulType.deregister)
+    return {
+      kind: "deregister",
+      node: request.text("Node"),
+      isWholeNode: !request.text("ServiceID") && !request.text("CheckID"),
+    };
   if (type === consulType.ca) return { kind: consulCaOperations.get(request.text("Op")) ?? "write" };
   if (type === consulType.intention && request.text("Op") === "delete-all") return { kind: "intentionsConverted" };
-  if (type === consulType.tokens && all("Tokens", (token) => !token.flag("Local"))) return { kind: "global" };
-  const isBuiltIn = (policy: Fields): boolean => isBuiltInId(policy.text("ID")) && builtInPolicyNames.has(policy.text("Name"));
-  if (type === consulType.policies && all("Policies", isBuiltIn)) return { kind: "automatic" };
+  if (type === consulType.tokens && list("Tokens").every((token) => !token.flag("Local"))) return { kind: "global" };
+  if (type === consulType.policies) {
+    const values = list("Policies").map((each) =>
+      policyValue({ id: each.text("ID"), name: each.text("Name"), description: each.text("Description") }),
+    );
+    if (values.every(([id]) => isBuiltInId(id))) return { kind: "builtInPolicies", values };
+  }
   return { kind: consulGlobalTypes.has(type) ? "global" : "write" };
 }

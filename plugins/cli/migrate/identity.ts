@@ -6,12 +6,16 @@ import type { DataDirectory } from "./directory.ts";
 import type { LogIdentity } from "./logs.ts";
 import type { SnapshotInventory } from "./report.ts";
 
-/** Returns what does not fit, and the address of the server if it is known. */
+/** Returns what does not fit, and the address and datacenter of the server if they are known. */
 export async function checkIdentity(
   directory: DataDirectory,
   { meta, inventory }: { readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory },
   log: LogIdentity | undefined,
-): Promise<{ readonly reasons: readonly string[]; readonly address: string | undefined }> {
+): Promise<{
+  readonly reasons: readonly string[];
+  readonly address: string | undefined;
+  readonly datacenter: string | undefined;
+}> {
   const { context, path, settings } = directory;
   const { config } = settings;
   const reasons: string[] = [];
@@ -61,7 +65,7 @@ export async function checkIdentity(
     reasons.push(
       "This server is a voter in the snapshot, and its configuration makes it a read replica. Remove read_replica until the cluster has moved",
     );
-  return { reasons, address: (self ?? loggedSelf)?.address ?? settings.address };
+  return { reasons, datacenter, address: (self ?? loggedSelf)?.address ?? settings.address };
 }
 
 async function readNodeId({ host, path, settings }: DataDirectory): Promise<string | undefined> {

@@ -25,7 +25,8 @@ export async function findWriteAfterSnapshot(
   let first: number | undefined;
   for await (const { index, term, effect } of readLogEntries(disk, program, { folder, after })) {
     // A server repeats the registrations of its own node when it starts.
-    if (effect.kind !== "none" && !(effect.kind === "register" && servers.has(effect.id))) first ??= index;
+    if (effect.kind !== "none" && !(effect.kind === "register" && servers.has(effect.id) && effect.values.length === 0))
+      first ??= index;
     if (first === undefined) continue;
     // The leader of a later term commits all entries that it finds in its log.
     if (lastCommit === undefined || first <= lastCommit.index || term > lastCommit.term)

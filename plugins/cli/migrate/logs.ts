@@ -11,6 +11,7 @@ import { consulEffect, type Effect, proconsulEffect } from "./effects.ts";
 export type ConsulOrProconsul = "Consul" | "Proconsul";
 
 export interface Disk {
+  readonly context: CliContext;
   readonly host: CliContext["host"];
   readonly files: DataDirectoryAccess;
 }
@@ -33,6 +34,8 @@ export interface LogIdentity {
   readonly servers: ArchiveMeta["servers"];
   /** Undefined if the log has no registration of a server. */
   readonly datacenter: string | undefined;
+  /** The last entry, or else the newest snapshot. Zeros if there is neither. */
+  readonly last: Pick<Entry, "index" | "term">;
 }
 
 /** Consul's two stores. It prefers the first, and locks the file while it runs. */
@@ -56,7 +59,12 @@ export async function* readLogEntries(disk: Disk, program: ConsulOrProconsul, qu
   if (program === "Proconsul") {
     for (const { index, term, isNoop, command, servers } of await disk.files.readLog(`${folder}/wal`, after)) {
       if (servers !== undefined) yield { index, term, effect: { kind: "configuration", servers } };
-      else yield { index, term, effect: command === undefined ? { kind: isNoop ? "none" : "write" } : proconsulEffect(command) };
+      else
+        yield {
+          index,
+          term,
+          effect: command === undefined ? { kind: isNoop ? "none" : "write" } : proconsulEffect(disk.context.crypto, command),
+        };
     }
     return;
   }
@@ -73,11 +81,13 @@ export async function readLogIdentity(disk: Disk, program: ConsulOrProconsul, fo
   const snapshot = await findNewestSnapshot(disk, folder);
   let servers = snapshot === undefined ? [] : await readSnapshotServers(disk, program, `${folder}/snapshots/${snapshot.name}`);
   let datacenter: string | undefined;
-  for await (const { effect } of readLogEntries(disk, program, { folder, after: snapshot?.index ?? 0 })) {
+  let last = { index: snapshot?.index ?? 0, term: Number.parseInt(snapshot?.name ?? "0", 10) };
+  for await (const { index, term, effect } of readLogEntries(disk, program, { folder, after: last.index })) {
+    last = { index, term };
     if (effect.kind === "configuration") servers = effect.servers;
     if (effect.kind === "register" && servers.some(({ id }) => id === effect.id)) datacenter = effect.datacenter || datacenter;
   }
-  return { servers, datacenter };
+  return { servers, datacenter, last };
 }
 
 /** Both programs name a snapshot "TERM-INDEX-TIME". An unfinished one has a further suffix. */

@@ -10,6 +10,7 @@
  * programs, and each keeps them up to date: the node ID, keyrings, members, tokens, registrations.
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import { termAfterMove } from "../../../core/config/migration.ts";
 import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { orFail, printError, printLine } from "../command.ts";
@@ -31,11 +32,12 @@ import {
   runPlan,
   stagedFolder,
   undoneFolder,
+  undoneLogName,
   writeFileAtomically,
 } from "./directory.ts";
 import { checkIdentity } from "./identity.ts";
 import { findWriteAfterSnapshot } from "./last-state.ts";
-import { type ConsulOrProconsul, detectLogOwner, listDirectory, readLogIdentity } from "./logs.ts";
+import { type ConsulOrProconsul, detectLogOwner, listDirectory, type LogIdentity, readLogIdentity } from "./logs.ts";
 import type { SnapshotInventory } from "./report.ts";
 
 export interface MigrationOptions extends DirectoryOptions {
@@ -60,10 +62,17 @@ export async function migrateDataDirectory(context: CliContext, move: MigrationO
   if (found?.to === to && found.sha256 === sha256) return false;
   await runPlan(directory, async () => {
     const current = await detectLogOwner(directory, `${directory.path}/raft`);
-    const { reasons, address } = await checkMove(directory, move, current);
+    const { reasons, address, datacenter } = await checkMove(directory, move, current);
     const { meta, inventory } = snapshot;
     const voters = meta.servers.flatMap(({ id, voter }) => (voter ? [id] : []));
-    const start = { voters, agents: [...inventory.agents], hasCa: inventory.counts.has("ca"), address };
+    const start = {
+      voters,
+      agents: [...inventory.liveAgents],
+      values: inventory.userValues,
+      hasCa: inventory.counts.has("ca"),
+      address,
+      datacenter,
+    };
     return { reasons, plan: await planMove(directory, move, current, { to, sha256, index: meta.index, start }) };
   });
   return true;
@@ -93,14 +102,14 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
   const newest = current === undefined ? name : "raft";
   const log =
     newest === undefined ? undefined : await readLogIdentity(directory, current ?? from, `${path}/${newest}`).catch(unreadable);
-  const { reasons: mismatches, address } = await checkIdentity(directory, snapshot, log);
+  const { reasons: mismatches, address, datacenter } = await checkIdentity(directory, snapshot, log);
   reasons.push(...mismatches, await checkStopped(directory, address));
   // The indexes of a log say nothing about a snapshot from before an earlier move.
   for (const folder of (await listDirectory(host, path)).filter((each) => logFolder.test(each))) {
     const index = (await readRecord(directory, folder))?.index ?? 0;
     if (index > snapshot.meta.index) reasons.push(outdated(`${path}/${folder} was prepared with a later one, of index ${index}`));
   }
-  if (current === to) reasons.push(await checkMissedMove(directory, move));
+  if (current === to) reasons.push(await checkMissedMove(directory, move, log));
   else if (name === undefined)
     reasons.push(
       `${path} has no log of ${from}, so the snapshot cannot be compared with it. A client agent needs no preparation. For a server that has lost its log, use -force`,
@@ -110,7 +119,7 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
     if (later !== undefined) reasons.push(outdated(`${path}/${name} has ${later}`));
     if (!reasons.some(Boolean)) printLine(context, `Checked ${path}/${name}: the snapshot lacks none of its acknowledged writes`);
   }
-  return { reasons: [...reasons, await checkSpace(directory, move)], address };
+  return { reasons: [...reasons, await checkSpace(directory, move)], address, datacenter };
 }
 
 /**
@@ -126,15 +135,15 @@ async function findLastLog(directory: DataDirectory, to: ConsulOrProconsul): Pro
 
 /**
  * A server that was down during the previous move still has a log of the program that it now moves
- * to. The indexes of the two programs cannot be compared, so the time decides.
+ * to. The snapshot's term shows whether that move began after the end of this log. If this server
+ * has given up a move, the snapshot may be of that one.
  */
-async function checkMissedMove({ path, host, files, context }: DataDirectory, { to, snapshot }: MigrationOptions) {
-  const stores = ["raft.db", ...(await listDirectory(host, `${path}/raft/wal`)).map((name) => `wal/${name}`)];
-  const times = await Promise.all(stores.map((name) => files.modifiedAt(`${path}/raft/${name}`)));
+async function checkMissedMove({ path, host, context }: DataDirectory, { to, snapshot }: MigrationOptions, log?: LogIdentity) {
+  const hasGivenUp = (await listDirectory(host, path)).includes(undoneLogName(otherProgram(to)));
   const savedBy: ConsulOrProconsul = snapshot.meta.release === undefined ? "Consul" : "Proconsul";
-  if (savedBy === to || !times.every((time = 0) => time < savedAt(snapshot.meta)))
+  if (savedBy === to || hasGivenUp || log === undefined || termAfterMove(log.last) > snapshot.meta.term)
     return `${path}/raft holds a log of ${to} already, which may be newer than the snapshot. To begin the move again, run "consul migrate undo" first. To give up that log, use -force`;
-  printLine(context, `Checked ${path}/raft: this log of ${to} was last written before ${savedBy} saved the snapshot`);
+  printLine(context, `Checked ${path}/raft: this log of ${to} ends before the cluster moved to ${savedBy}`);
   return undefined;
 }
 
@@ -147,9 +156,19 @@ async function checkSpace({ path, files, context }: DataDirectory, { to, snapsho
   return `The disk of ${path} has ${Math.floor(free / mebibyte)} MiB of free space, and the move needs ${Math.ceil(needed / mebibyte)} MiB. Make room`;
 }
 
+/**
+ * Whether this server has taken part in the same move before. It must then keep that log, because
+ * servers that never gave up count on its votes and entries.
+ */
+async function hasUndoneLog(directory: DataDirectory, { to, sha256 }: MoveRecord, meta: ArchiveMeta): Promise<boolean> {
+  if ((await readRecord(directory, undoneLogName(to)))?.sha256 !== sha256) return false;
+  const log = await readLogIdentity(directory, to, `${directory.path}/${undoneLogName(to)}`).catch(() => undefined);
+  return log !== undefined && log.last.term > termAfterMove(meta);
+}
+
 async function planMove(
   directory: DataDirectory,
-  { to, fill }: MigrationOptions,
+  { to, fill, snapshot }: MigrationOptions,
   current: ConsulOrProconsul | undefined,
   record: MoveRecord,
 ): Promise<Plan> {
@@ -161,12 +180,14 @@ async function planMove(
   if (current !== undefined || (await findLastLog(directory, to)) === undefined)
     plan.setAside(keptLogName(from), keptLogName(from));
   // Another snapshot gets another folder, so that the files of two runs never mix.
-  const staged = `raft.new-${to.toLowerCase()}-${record.sha256.slice(0, 12)}`;
-  plan.add(`write the snapshot for ${to} to ${staged}`, async () => {
-    await host.makeDirectory(`${path}/${staged}`);
-    await fill(`${path}/${staged}`);
-    await writeFileAtomically(host, `${path}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
-  });
+  const isResumed = await hasUndoneLog(directory, record, snapshot.meta);
+  const staged = isResumed ? undoneLogName(to) : `raft.new-${to.toLowerCase()}-${record.sha256.slice(0, 12)}`;
+  if (!isResumed)
+    plan.add(`write the snapshot for ${to} to ${staged}`, async () => {
+      await host.makeDirectory(`${path}/${staged}`);
+      await fill(`${path}/${staged}`);
+      await writeFileAtomically(host, `${path}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
+    });
   for (const name of names) if (name !== staged && (stagedFolder.test(name) || undoneFolder.test(name))) plan.setAside(name);
   plan.setAside(lastSeenName, `${lastSeenName}.consul`);
   if (current === from) plan.rename("raft", keptLogName(from));

@@ -1,8 +1,10 @@
 /** The report of `consul migrate check`. */
+import type { PolicyRecord } from "../../../core/catalog/model/acl-records.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { fieldsOf } from "../api/fields.ts";
+import { isBuiltInId, policyValue, tagsValue, type UserValue } from "./effects.ts";
 import { type Federation, lossesOfSecondaries } from "./federation.ts";
 
 const tableNames: Readonly<Record<string, string>> = {
@@ -33,6 +35,8 @@ export class SnapshotInventory {
   readonly agentlessNodes = new Set<string>();
   /** The nodes that have an agent. */
   readonly agents = new Set<string>();
+  readonly liveAgents = new Set<string>();
+  readonly userValues: UserValue[] = [];
   /** The datacenter of each node, by its ID. */
   readonly datacenters = new Map<string, string>();
 
@@ -41,9 +45,15 @@ export class SnapshotInventory {
     if (table === "nodes" && (row as NodeRecord).meta?.["synthetic-node"] === "true")
       this.agentlessNodes.add((row as NodeRecord).node);
     if (table === "nodes") this.datacenters.set((row as NodeRecord).id, (row as NodeRecord).datacenter);
-    if (table === "checks" && (row as CheckRecord).checkId === serfHealth) this.agents.add((row as CheckRecord).node);
+    if (table === "checks" && (row as CheckRecord).checkId === serfHealth) {
+      const { node, status } = row as CheckRecord;
+      this.agents.add(node);
+      if (status === "passing") this.liveAgents.add(node);
+    }
+    if (table === "policies" && isBuiltInId((row as PolicyRecord).id)) this.userValues.push(policyValue(row as PolicyRecord));
     if (table !== "services") return;
-    const { kind, node } = row as ServiceRecord;
+    const { kind, node, enableTagOverride } = row as ServiceRecord;
+    if (enableTagOverride) this.userValues.push(tagsValue(node, row as ServiceRecord));
     if (kind !== "") this.proxyNodes.set(kind, (this.proxyNodes.get(kind) ?? new Set<string>()).add(node));
   }
 }

@@ -8,6 +8,8 @@
  *
  * Each server checks only its own log. An acknowledged write is in the logs of a majority, and all
  * of those refuse. So the servers that lagged behind and went back are too few to elect a leader.
+ * That holds only for the voters of the snapshot, and for one change of them. A server that has
+ * seen a change may have missed the next one, so it refuses, too.
  */
 import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
@@ -31,7 +33,9 @@ import {
   runPlan,
   stagedFolder,
   undoneFolder,
+  undoneLogName,
 } from "./directory.ts";
+import type { UserValue } from "./effects.ts";
 import { type ConsulOrProconsul, detectLogOwner, findNewestSnapshot, listDirectory, readLogEntries } from "./logs.ts";
 
 /** Returns a sentence with the outcome. Throws `CommandError`. */
@@ -83,7 +87,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
   const leftOver = [undoneFolder, stagedFolder].flatMap((pattern) => names.filter((name) => pattern.test(name)));
   const replaced = kept !== undefined && names.includes("raft") ? ["raft"] : [];
   const folders = record?.to === to ? [...leftOver, ...replaced] : [...replaced, ...leftOver];
-  const [last, undone] = [folders.pop(), `raft.undone-${to.toLowerCase()}`];
+  const [last, undone] = [folders.pop(), undoneLogName(to)];
   for (const name of folders) plan.setAside(name);
   if (last !== undefined && last !== undone) plan.rename(last, undone);
   if (kept !== undefined) plan.rename(kept, "raft");
@@ -119,42 +123,54 @@ async function findWriteSinceMove(
 ): Promise<string | undefined> {
   const folder = `${directory.path}/raft`;
   const { config } = directory.settings;
-  const isSecondary = config !== undefined && !isPrimaryDatacenter(config);
+  // A primary that gets its datacenter as a flag looks like a secondary in the files.
+  const isSecondary = config !== undefined && config.datacenter === start.datacenter && !isPrimaryDatacenter(config);
   const compacted = "a log that no longer reaches back to the move";
-  // Anti-entropy and the leader keep the node of an agent as the agent has it.
   const agents = new Set(start.agents);
+  const values = new Map(start.values);
   let [last, hasCa, hasGap] = [after, start.hasCa, false];
-  /** Writes that a later entry may show to be the servers' own. */
-  const doubtful = new Map<string, number>();
+  /** Anti-entropy repeats or reverts these changes of nodes, but only if their agent is alive. */
+  const changedNodes = new Map<string, number>();
+  let intentionsIndex: number | undefined;
   for await (const { index, effect } of readLogEntries(directory, program, { folder, after })) {
     const { kind } = effect;
     // A large restore compacts the log while it runs.
     hasGap = (hasGap || index !== last + 1) && kind !== "initialRestore";
     last = index;
-    if (kind === "configuration" && !majoritiesIntersect(start.voters, effect.servers))
+    if (kind === "configuration" && !hasVoters(effect.servers, start.voters))
       return `other voters from index ${index} on, which could acknowledge writes without the earlier ones`;
     const isWrite =
       kind === "write" ||
       (kind === "global" && !isSecondary) ||
       ((kind === "caSettings" || kind === "caRoots") && hasCa) ||
-      (kind === "register" && effect.id === "") ||
-      (kind === "deregister" && !agents.has(effect.node));
+      ("values" in effect && !(kind === "builtInPolicies" && isSecondary) && changesValue(values, effect.values));
     if (isWrite) return `a write at index ${index}`;
     if (kind === "caRoots") hasCa = true;
-    if (kind === "intentions" && !isSecondary) doubtful.set("intentions", index);
-    if (kind === "intentionsConverted") doubtful.delete("intentions");
+    if (kind === "intentions" && !isSecondary) intentionsIndex = index;
+    if (kind === "intentionsConverted") intentionsIndex = undefined;
+    if (kind === "deregister") {
+      changedNodes.set(effect.node, index);
+      if (effect.isWholeNode) agents.delete(effect.node);
+    }
     if (kind !== "register") continue;
-    if (effect.isAgent) agents.add(effect.node);
-    if (agents.has(effect.node)) doubtful.delete(`node ${effect.node}`);
-    else doubtful.set(`node ${effect.node}`, index);
+    if (effect.isAlive === undefined) changedNodes.set(effect.node, index);
+    else if (effect.isAlive) agents.add(effect.node);
+    // The servers are stopped one after another for this command, and will be started again.
+    else if (agents.delete(effect.node) && start.voters.includes(effect.id)) changedNodes.delete(effect.node);
   }
-  const [index] = doubtful.values();
-  if (index !== undefined) return `a write at index ${index}`;
+  for (const [node, index] of changedNodes)
+    if (!agents.has(node)) return `a write at index ${index} to the node "${node}", which has no running agent`;
+  if (intentionsIndex !== undefined) return `a write at index ${intentionsIndex}`;
   return hasGap || ((await findNewestSnapshot(directory, folder))?.index ?? 0) > last ? compacted : undefined;
 }
 
-function majoritiesIntersect(before: readonly string[], servers: ArchiveMeta["servers"]): boolean {
-  const voters = servers.flatMap(({ id, voter }) => (voter ? [id] : []));
-  const majority = (count: number): number => Math.floor(count / 2) + 1;
-  return majority(before.length) + majority(voters.length) > new Set([...before, ...voters]).size;
+/** Also adds the values of new records to `known`. */
+function changesValue(known: Map<string, string>, written: readonly UserValue[]): boolean {
+  for (const [key, value] of written) if (!known.has(key)) known.set(key, value);
+  return written.some(([key, value]) => known.get(key) !== value);
+}
+
+function hasVoters(servers: ArchiveMeta["servers"], ids: readonly string[]): boolean {
+  const voters = servers.filter(({ voter }) => voter);
+  return voters.length === ids.length && voters.every(({ id }) => ids.includes(id));
 }

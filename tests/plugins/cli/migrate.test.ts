@@ -8,6 +8,8 @@ import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { rewriteArchiveMeta } from "../../../core/archive/verify.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
+import { newAgentToken, newToken } from "../../../core/acl/tokens.ts";
+import { termAfterMove } from "../../../core/config/migration.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
 import { encode, type Encodable } from "../../../core/codec/msgpack.ts";
@@ -86,10 +88,13 @@ const command = (type: number, value: Encodable, term = 2): Entry => [term, 0, c
 const write = command(2, { Op: "set" });
 const noop = (term: number): Entry => [term, 1, new Uint8Array(0)];
 
-/** A segment as the README of hashicorp/raft-wal describes it. All numbers must be below 128. */
+const varint = (value: number): number[] => (value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)]);
+const NodeMeta = { "consul-network-segment": "" };
+
+/** A segment as the README of hashicorp/raft-wal describes it. Each entry has under 256 bytes. */
 function segment(first: number, id: number, entries: readonly Entry[]): Record<string, Bytes> {
   const frames = entries.flatMap(([term, type, data], at) => {
-    const entry = [first + at, term, type, data.length, ...data, 0];
+    const entry = [...[first + at, term, type, data.length].flatMap(varint), ...data, 0];
     return [1, 0, 0, 0, entry.length, 0, 0, 0, ...entry, ...new Uint8Array(-entry.length & 7), 3, 0, 0, 0, 9, 9, 9, 9];
   });
   const name = `raft/wal/${String(first).padStart(20, "0")}-${String(id).padStart(16, "0")}.wal`;
@@ -99,6 +104,12 @@ function segment(first: number, id: number, entries: readonly Entry[]): Record<s
 /** A server of Consul 1.21 whose log has `later` from index 26 on. */
 const ofConsul = (later: readonly Entry[] = [], files: Record<string, string | Bytes> = {}): string =>
   directory({ "raft/wal/wal-meta.db": "", ...segment(24, 0, [write, write, ...later]), ...files });
+
+/** Replaces the empty log of `consul migrate back`, as if Consul had run. */
+function withConsulLog(dataDir: string, entries: readonly Entry[], first = 26): string {
+  rmSync(join(dataDir, "raft/raft.db"), { force: true });
+  return withFiles(dataDir, { "raft/wal/wal-meta.db": "", ...segment(first, 0, entries) });
+}
 
 /** A server of Proconsul whose log has three writes. */
 async function ofProconsul(): Promise<string> {
@@ -129,7 +140,8 @@ describe("consul migrate in", () => {
     ["no entry after the snapshot", true, []],
     ["a write after the snapshot", false, [noop(2), write]],
     ["later coordinates, checkpoints and elections", true, [command(134, []), command(169, null), noop(3)]],
-    ["a later registration of a server's own node", true, [command(0, { ID: nodeId })]],
+    ["a later registration of a server's own node", true, [command(0, { ID: nodeId, NodeMeta })]],
+    ["a user's later registration at a server's node", false, [command(0, { ID: nodeId })]],
     ["a later registration of another node", false, [command(0, { Node: "db" })]],
     ["a later change of the voters", false, [voters(nodeId, "new")]],
     ["writes that the last leader never committed", true, [write, write], { lastCommit }],
@@ -267,42 +279,81 @@ describe("the checks of a server's identity and settings", () => {
   });
 
   it("`consul migrate back` replaces a log of Consul only if it is older than the snapshot", async () => {
-    const savedAt = (time: number) => snapshot({ release: "1", id: `2-25-${time}` });
-    assert.match((await migrate("back", ofConsul(), await savedAt(1))).output, /holds a log of Consul already/);
-    assert.equal((await migrate("back", ofConsul(), await savedAt(Date.now() + 3_600_000))).code, 0);
+    const file = await snapshot({ release: "1", index: 90, term: termAfterMove(lastCommit) + 1 });
+    for (const dataDir of [ofConsul([write]), ofConsul([], { "raft.undone-proconsul/restore.snap": "" })])
+      assert.match((await migrate("back", dataDir, file)).output, /holds a log of Consul already/);
+    assert.equal((await migrate("back", ofConsul(), file)).code, 0);
   });
 });
 
 describe("consul migrate undo", () => {
   const intentions = command(22, concat([encode("service-intentions"), encode({})]));
-  const node = { Node: "new", ID: "1" };
+  const node = { Node: "new", ID: "1", NodeMeta };
+  const health = (Status: string, ID = "1") => command(0, { Node: "new", ID, Check: { CheckID: "serfHealth", Status } });
+  const [alive, failed] = [health("passing"), health("critical")];
+  const tagged = (tag: string) => command(0, { ...node, Service: { ID: "a", Tags: [tag], EnableTagOverride: true } });
+  const removal = command(1, { Node: "new", ServiceID: "a" });
+  const policy = (Description: string) =>
+    command(19, { Policies: [{ ID: "00000000-0000-0000-0000-000000000001", Name: "global-management", Description }] });
   const cases: readonly (readonly [name: string, isAccepted: boolean, entries: readonly Entry[], first?: number])[] = [
     ["an election and a signed certificate", true, [noop(2), command(13, { Op: "increment-provider-serial" })]],
     ["a key", false, [write]],
     ["a rotation of the CA", false, [command(13, { Op: "set-roots-config" })]],
     ["converted intentions", true, [intentions, command(12, { Op: "delete-all" })]],
     ["an intention", false, [command(12, { Op: "delete-all" }), intentions]],
-    ["a new agent", true, [command(0, node), command(0, { ...node, Check: { CheckID: "serfHealth" } })]],
+    ["a new agent", true, [command(0, node), alive]],
+    ["changes of a running agent", true, [alive, tagged("x"), tagged("x"), removal]],
+    ["an agent that failed", true, [alive, failed]],
+    ["an agent that left and returned", true, [alive, command(1, node), alive]],
+    ["a server that was stopped first", true, [alive, removal, health("critical", nodeId)]],
+    ["a user's registration at an agent's node", false, [alive, command(0, { Node: "new", ID: "1" })]],
+    ["overridden tags", false, [alive, tagged("x"), tagged("y")]],
+    ["a registration at a failed node", false, [failed, command(0, node)]],
+    ["a deregistration shortly before a failure", false, [alive, removal, failed]],
+    ["the removal of an agent's node", false, [alive, command(1, node)]],
+    ["a built-in policy that was written again", true, [policy("Builtin Policy that grants unlimited access")]],
+    ["a new description of a built-in policy", false, [policy("b")]],
     ["a node without an agent", false, [command(0, node)]],
     ["the removal of a node without an agent", false, [command(1, node)]],
-    ["one more voter", true, [voters(nodeId, "b")]],
-    ["a majority of new voters", false, [voters(nodeId, "b", "c")]],
+    ["the same voters", true, [voters(nodeId)]],
+    ["one more voter", false, [voters(nodeId, "b")]],
     ["lost its first entries", false, [noop(2)], 30],
   ];
   for (const [name, isAccepted, entries, first = 26] of cases)
     it(`consul migrate undo ${isAccepted ? "gives up" : "keeps"} a log of Consul that has ${name}`, async () => {
       const dataDir = await ofProconsul();
       await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
-      const { code, output } = await undo(withFiles(dataDir, { "raft/wal/wal-meta.db": "", ...segment(first, 0, entries) }));
+      const { code, output } = await undo(withConsulLog(dataDir, entries, first));
       assert.deepEqual([code, /could lose acknowledged/.test(output)], isAccepted ? [0, false] : [1, true], output);
     });
 
+  it("`consul migrate undo` takes a server for a secondary only if its configuration has the right datacenter", async () => {
+    const dataDir = await ofProconsul();
+    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
+    withConsulLog(dataDir, [command(23, {})]);
+    assert.match((await migrate("undo", dataDir, '-hcl=datacenter = "dc2" primary_datacenter = "dc1"')).output, /a write at/);
+    assert.equal((await migrate("undo", dataDir, '-hcl=datacenter = "dc1" primary_datacenter = "dc2"')).code, 0);
+  });
+
+  it("`consul migrate back` with the same file continues the log that `undo` gave up", async () => {
+    const [dataDir, file] = [await ofProconsul(), await snapshot({ release: "1", logIndex: 3 })];
+    await migrate("back", dataDir, file);
+    const log = contentOf(join(withConsulLog(dataDir, [noop(termAfterMove(lastCommit) + 1)]), "raft"));
+    assert.equal((await undo(dataDir)).code, 0);
+    await migrate("back", dataDir, file);
+    assert.deepEqual(contentOf(join(dataDir, "raft")), log);
+  });
+
   it("`consul migrate undo` tells Proconsul's first restore from a user's restore and other writes", async () => {
     const restore = { kind: "restoreEnd", id: "a", length: 1 } as const;
+    const put = { kind: "aclPut", table: "tokens", index: 0 } as const;
+    const description = "Agent token of the server a";
     for (const [last, code] of [
       [{ ...restore, onlyIfNew: true }, 0],
       [restore, 1],
       [userCommand, 1],
+      [{ ...put, record: newAgentToken(runtime, { role: "server", datacenter: "dc1", node: "a" }, description) }, 0],
+      [{ ...put, record: newToken(runtime, { description }) }, 1],
     ] as const) {
       const dataDir = ofConsul();
       await migrate("in", dataDir, plain);
@@ -328,7 +379,7 @@ describe("consul migrate undo", () => {
   it("`consul migrate undo` gives up only the last of several moves, however often it runs", async () => {
     const dataDir = withFiles(await ofProconsul(), { "raft.consul/raft.db": "of an earlier move" });
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
-    withFiles(dataDir, { "raft/wal/wal-meta.db": "", ...segment(26, 0, [noop(2)]) });
+    withConsulLog(dataDir, [noop(2)]);
     const newest = contentOf(join(dataDir, "raft"));
     await migrate("in", dataDir, plain);
     assert.deepEqual(contentOf(join(dataDir, "raft.consul")), newest);

@@ -85,12 +85,19 @@ export interface RaftNodeEvents {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** The beginning of the log of a server that `consul migrate in` has prepared. */
+export interface InitialRaftState {
+  readonly servers: readonly RaftServer[];
+  readonly term: Term;
+}
+
 export class RaftNode {
   readonly #options: RaftNodeOptions;
   /** For messages that come from Consul's Raft library, and not from its server. */
   readonly #logger: Logger;
   readonly #guard: ElectionGuard;
   #driver: RaftDriver | undefined;
+  #initialTerm: Term = 0;
   #machine: RaftMachine | undefined;
   #identities: Pick<NodeIdentityGuard, "rejectReasonOf" | "reserve"> | undefined;
   #pendingBytes = 0;
@@ -112,14 +119,15 @@ export class RaftNode {
   }
 
   /**
-   * `address` is the advertised address. An empty log begins with `initialServers`, whatever the
+   * `address` is the advertised address. An empty log begins with `readInitial`, whatever the
    * settings for bootstrap say. Rejects with `config-invalid` or `storage-failed`.
    */
-  async start(address: string, events: RaftNodeEvents, initialServers?: () => Promise<readonly RaftServer[]>): Promise<void> {
+  async start(address: string, events: RaftNodeEvents, readInitial?: () => Promise<InitialRaftState>): Promise<void> {
     const { runtime, storage, nodeId, peers, state, smallDisk = () => undefined } = this.#options;
-    const { machine, writeFailure } = await this.#load(address, initialServers === undefined);
-    const servers = machine.configuration.servers.length === 0 ? await initialServers?.() : undefined;
+    const { machine, writeFailure } = await this.#load(address, readInitial === undefined);
     this.#machine = machine;
+    const initial = this.lastIndex <= 1 ? await readInitial?.() : undefined;
+    this.#initialTerm = initial?.term ?? 0;
     const log = new ElectionLog(this.#logger, { id: nodeId, address }, () => this.servers());
     this.#driver = new RaftDriver({
       machine,
@@ -144,7 +152,7 @@ export class RaftNode {
     });
     log.onStart();
     this.#driver.start();
-    if (servers !== undefined) this.bootstrap(servers);
+    if (initial !== undefined) this.bootstrap(initial.servers, initial.term);
     events.onConfiguration();
   }
 
@@ -167,8 +175,8 @@ export class RaftNode {
    * Writes the cluster's first configuration, and campaigns. Does nothing if there is data. All
    * servers of a cluster that do this must write the same one.
    */
-  bootstrap(servers: readonly RaftServer[]): void {
-    this.#driver?.feed({ kind: "bootstrap", configuration: { servers } });
+  bootstrap(servers: readonly RaftServer[], term: Term = 1): void {
+    this.#driver?.feed({ kind: "bootstrap", configuration: { servers }, term });
   }
 
   /**
@@ -178,7 +186,13 @@ export class RaftNode {
   receive(from: NodeId, bytes: Bytes): void {
     const message = decodeMessage(bytes);
     if (message?.from !== from) return;
-    if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
+    // A log from before the move would outrank one that has only its configuration. That entry
+    // keeps the term 1, so that a server that is prepared late never outranks a running cluster.
+    if ("lastTerm" in message && message.lastTerm > 1 && message.lastTerm < this.#initialTerm)
+      this.#logger.log("warn", 'refusing to vote for a server: its log is from before the move. Run "consul migrate in" there', {
+        id: from,
+      });
+    else if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
   }
 
   /** Like {@link ElectionGuard.rejectReason}. Undefined while a leader is known. */

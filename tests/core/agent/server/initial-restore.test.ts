@@ -5,7 +5,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 
 function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRestore {
-  const raft = { readIndex: async () => 0, whenApplied: async () => {} };
+  const raft = { readIndex: async () => 0, whenApplied: async () => {}, servers: () => [] };
   return new InitialRestore({
     config: { restore: "", datacenter: "dc1" },
     catalog,
@@ -39,10 +39,20 @@ describe("a leader that consul migrate in has prepared", () => {
     const holders = ["a"];
     let restores = 0;
     const member = (id: string) =>
-      standaloneMember(id, "10.0.0.1", 8301, { role: "consul", dc: "dc1", id, port: "8300", restore: "0123" });
+      standaloneMember(id, "10.0.0.1", 8301, {
+        role: "consul",
+        dc: "dc1",
+        id,
+        port: "8300",
+        restore: id === "c" ? "4567" : "0123",
+      });
     const servers = () => ["a", "b", "c"].map((id) => ({ id, address: id, voter: true }));
     const leader = new InitialRestore({
-      runtime: { compression: {}, host: { stat: async () => ({ size: 0 }), readFile: async () => new Uint8Array() } },
+      runtime: {
+        crypto: { sha256: () => ({ update: () => ({ digest: () => Uint8Array.of(0x01, 0x23) }) }) },
+        compression: {},
+        host: { stat: async () => ({ size: 0 }), readFile: async () => new Uint8Array() },
+      },
       config: { restore: "", datacenter: "dc1", dataDir: "data" },
       files: { get: async () => new Uint8Array() },
       catalog: new Catalog(),
@@ -52,6 +62,8 @@ describe("a leader that consul migrate in has prepared", () => {
     } as never);
     await leader.prepare();
     await assert.rejects(leader.run(), /waiting for a majority .*: b, c$/);
+    holders.push("c");
+    await assert.rejects(leader.run(), /different files/);
     holders.push("b");
     await leader.run();
     assert.equal(restores, 1);
