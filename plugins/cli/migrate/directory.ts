@@ -34,10 +34,13 @@ export interface MoveRecord {
   readonly start?: MoveStart;
 }
 
-/** The facts of the snapshot that `consul migrate undo` needs. */
+/** The facts of the snapshot that later commands need. */
 export interface MoveStart {
+  /** The new servers' elections begin above this term. */
+  readonly term: number;
   /** Node IDs. */
   readonly voters: readonly string[];
+  readonly voterNames: readonly string[];
   /** The names of the nodes whose agent is alive. */
   readonly agents: readonly string[];
   readonly values: readonly UserValue[];

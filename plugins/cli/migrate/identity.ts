@@ -41,7 +41,7 @@ export async function checkIdentity(
       `The node ${id} of ${path} is not among the servers in the snapshot. Use a new snapshot of its cluster. If this server has left that cluster, leave it stopped, or use -force to let it join again`,
     );
 
-  const datacenter = meta.servers.map((server) => inventory.datacenters.get(server.id)).find(Boolean);
+  const datacenter = meta.servers.map((server) => inventory.nodes.get(server.id)?.datacenter).find(Boolean);
   if (datacenter === undefined) notChecked("the datacenter, because the snapshot names none");
   else if (log?.datacenter !== undefined && log.datacenter !== datacenter)
     reasons.push(

@@ -66,7 +66,9 @@ export async function migrateDataDirectory(context: CliContext, move: MigrationO
     const { meta, inventory } = snapshot;
     const voters = meta.servers.flatMap(({ id, voter }) => (voter ? [id] : []));
     const start = {
+      term: termAfterMove(meta),
       voters,
+      voterNames: voters.flatMap((id) => inventory.nodes.get(id)?.node ?? []),
       agents: [...inventory.liveAgents],
       values: inventory.userValues,
       hasCa: inventory.counts.has("ca"),
@@ -106,13 +108,16 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
   reasons.push(...mismatches, await checkStopped(directory, address));
   // The indexes of a log say nothing about a snapshot from before an earlier move.
   for (const folder of (await listDirectory(host, path)).filter((each) => logFolder.test(each))) {
-    const index = (await readRecord(directory, folder))?.index ?? 0;
-    if (index > snapshot.meta.index) reasons.push(outdated(`${path}/${folder} was prepared with a later one, of index ${index}`));
+    const { index = 0, start } = (await readRecord(directory, folder)) ?? {};
+    // A restore continues at the index of the last change, which may be below the snapshot's.
+    const isAfterThatMove = start !== undefined && snapshot.meta.term > start.term;
+    if (index > snapshot.meta.index && !isAfterThatMove)
+      reasons.push(outdated(`${path}/${folder} was prepared with a later one, of index ${index}`));
   }
   if (current === to) reasons.push(await checkMissedMove(directory, move, log));
   else if (name === undefined)
     reasons.push(
-      `${path} has no log of ${from}, so the snapshot cannot be compared with it. A client agent needs no preparation. For a server that has lost its log, use -force`,
+      `${path} has no log of ${from}, so the snapshot cannot be compared with it. If another command of "consul migrate" was interrupted, repeat that one. A client agent needs no preparation. For a server that has lost its log, use -force`,
     );
   if (name !== undefined && log !== undefined) {
     const later = await findWriteAfterSnapshot(directory, `${path}/${name}`, from, snapshot.meta).catch(unreadable);
@@ -124,12 +129,13 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
 
 /**
  * The old log, if it is no longer in `raft`. A server may also have lost that folder, and have only
- * the logs of earlier moves.
+ * the logs of earlier moves, or be in the middle of the opposite move.
  */
 async function findLastLog(directory: DataDirectory, to: ConsulOrProconsul): Promise<string | undefined> {
   const names = await listDirectory(directory.host, directory.path);
   const hasBegun =
-    names.some((name) => stagedFolder.test(name) || undoneFolder.test(name)) || (await readRecord(directory, "raft"))?.to === to;
+    names.some((name) => (stagedFolder.exec(name) ?? undoneFolder.exec(name))?.[1] === to.toLowerCase()) ||
+    (await readRecord(directory, "raft"))?.to === to;
   return hasBegun || !names.includes(keptLogName(to)) ? findKeptLog(directory, otherProgram(to)) : undefined;
 }
 

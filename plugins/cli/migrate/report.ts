@@ -37,14 +37,14 @@ export class SnapshotInventory {
   readonly agents = new Set<string>();
   readonly liveAgents = new Set<string>();
   readonly userValues: UserValue[] = [];
-  /** The datacenter of each node, by its ID. */
-  readonly datacenters = new Map<string, string>();
+  /** The name and datacenter of each node, by its ID. */
+  readonly nodes = new Map<string, Pick<NodeRecord, "node" | "datacenter">>();
 
   add([table, row]: readonly [string, unknown]): void {
     this.counts.set(table, (this.counts.get(table) ?? 0) + 1);
     if (table === "nodes" && (row as NodeRecord).meta?.["synthetic-node"] === "true")
       this.agentlessNodes.add((row as NodeRecord).node);
-    if (table === "nodes") this.datacenters.set((row as NodeRecord).id, (row as NodeRecord).datacenter);
+    if (table === "nodes") this.nodes.set((row as NodeRecord).id, row as NodeRecord);
     if (table === "checks" && (row as CheckRecord).checkId === serfHealth) {
       const { node, status } = row as CheckRecord;
       this.agents.add(node);

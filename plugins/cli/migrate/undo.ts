@@ -151,6 +151,8 @@ async function findWriteSinceMove(
     if (kind === "deregister") {
       changedNodes.set(effect.node, index);
       if (effect.isWholeNode) agents.delete(effect.node);
+      // A new leader of either program removes the node of a server that is down.
+      if (effect.isWholeNode && start.voterNames.includes(effect.node)) changedNodes.delete(effect.node);
     }
     if (kind !== "register") continue;
     if (effect.isAlive === undefined) changedNodes.set(effect.node, index);

@@ -311,7 +311,7 @@ describe("consul migrate undo", () => {
     ["a registration at a failed node", false, [failed, command(0, node)]],
     ["a deregistration shortly before a failure", false, [alive, removal, failed]],
     ["the removal of an agent's node", false, [alive, command(1, node)]],
-    ["a built-in policy that was written again", true, [policy("Builtin Policy that grants unlimited access")]],
+    ["a built-in policy that was written again", true, [policy("A built-in policy that grants read and write access to all Consul features")]],
     ["a new description of a built-in policy", false, [policy("b")]],
     ["a node without an agent", false, [command(0, node)]],
     ["the removal of a node without an agent", false, [command(1, node)]],
@@ -390,6 +390,24 @@ describe("consul migrate undo", () => {
 });
 
 describe("consul migrate back", () => {
+  it("`consul migrate in` never takes the first move's snapshot again after an interrupted `migrate back`", async () => {
+    const dataDir = ofConsul();
+    await migrate("in", dataDir, plain);
+    await withProconsulLog(dataDir, [userCommand]);
+    const argv = ["migrate", "back", `-data-dir=${dataDir}`, await snapshot({ release: "1", logIndex: 1, index: 30 })];
+    for (let changesMax = 0; (await consul(argv, { changesMax })).code !== 0; changesMax++) {
+      assert.match((await migrate("in", dataDir, plain)).output, /Had already prepared|Nothing was changed/);
+      assert.ok(changesMax < 30);
+    }
+  });
+
+  it("`consul migrate back` accepts a snapshot of the moved cluster whose index is below that of Consul's log", async () => {
+    const dataDir = ofConsul();
+    await migrate("in", dataDir, await snapshot({ index: 90 }));
+    const file = await snapshot({ release: "1", logIndex: 1, term: termAfterMove({ term: 2, index: 90 }) + 1 });
+    assert.equal((await migrate("back", await withProconsulLog(dataDir, [userCommand]), file)).code, 0);
+  });
+
   it("`consul migrate back` compares the log with the snapshot's log index, which is lower after a restore", async () => {
     const dataDir = await ofProconsul();
     assert.match((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 2 }))).output, /a write at index 3/);
