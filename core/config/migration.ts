@@ -13,7 +13,7 @@ export const consulStartBlockerFile = {
 } as const;
 
 /** A move that was given up may have used this many terms, and still ranks below the next one. */
-const termsPerIndex = 1024;
+const termStep = 1024;
 
 /**
  * The term at which the servers continue after a move with this snapshot. A server that was down
@@ -21,5 +21,5 @@ const termsPerIndex = 1024;
  * was given up, whose snapshot had about the same term, but a lower index.
  */
 export function termAfterMove({ term, index }: { readonly term: number; readonly index: number }): number {
-  return term + index * termsPerIndex;
+  return term + index * termStep;
 }

@@ -61,7 +61,7 @@ async function write(): Promise<void> {
 
 /** Also has a certificate signed, for which Consul writes to its log. */
 async function expectAllKeys(): Promise<void> {
-  assert.deepEqual(await send(1, "GET", "/v1/kv/?keys&consistent"), keys);
+  assert.deepEqual(await send(1, "GET", "/v1/kv/?keys&consistent"), [...keys].sort());
   await send(1, "GET", "/v1/agent/connect/ca/leaf/web");
 }
 

@@ -22,7 +22,6 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { migrationSnapshotPath, termAfterMove } from "../../config/migration.ts";
-import type { Compression } from "../../ports/compression.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { majority } from "../../raft/quorum.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
@@ -55,7 +54,6 @@ export class InitialRestore {
   readonly #options: InitialRestoreOptions;
   /** The snapshot file, or "" for none. */
   #file: string;
-  #isPartial: boolean;
   /** True if the file is that of `consul migrate in`. */
   #isPrepared = false;
   #digest: string | undefined;
@@ -65,7 +63,6 @@ export class InitialRestore {
   constructor(options: InitialRestoreOptions) {
     this.#options = options;
     this.#file = options.config.restore;
-    this.#isPartial = options.config.restorePartial;
   }
 
   /** False if {@link run} has certainly nothing to do. */
@@ -84,7 +81,7 @@ export class InitialRestore {
     // That file was compared with Consul's log, so it takes precedence over the flag. The command
     // has also asked for -partial if that is needed.
     if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
-      [this.#file, this.#isPartial, this.#isPrepared] = [prepared, true, true];
+      [this.#file, this.#isPrepared] = [prepared, true];
     const isFirst = await isFirstStart(files, this.#file !== "");
     if (this.#file === "") return {};
     if (!isFirst && config.restore !== "")
@@ -93,15 +90,14 @@ export class InitialRestore {
         "-restore has no effect once the cluster has state. To begin again, stop all servers, and move their folder raft away",
       );
     try {
-      const file = await this.#read();
+      const [archive, content] = await this.#read();
       if (isFirst) {
-        const archive = openArchive(file.content, file.compression);
         const verified = await verifyArchive(runtime.crypto, archive);
-        requireRestorable(verified, this.#isPartial, "-restore-partial");
+        requireRestorable(verified, this.#isPrepared || config.restorePartial, "-restore-partial");
         await dryRunRestore(runtime.crypto, archive, verified);
         await markAsProconsul(files);
       }
-      this.#digest = toHex(runtime.crypto.sha256().update(file.content).digest()).slice(0, digestLength);
+      this.#digest = toHex(runtime.crypto.sha256().update(content).digest()).slice(0, digestLength);
       return { restore: this.#digest };
     } catch (cause) {
       // The operator may delete the file once it is restored.
@@ -114,8 +110,8 @@ export class InitialRestore {
   get readInitialState(): (() => Promise<InitialRaftState>) | undefined {
     if (!this.#isPrepared) return undefined;
     return async () => {
-      const { content, compression } = await this.#read();
-      const meta = await readArchive(this.#options.runtime.crypto, openArchive(content, compression)(), { onState: () => {} });
+      const [archive] = await this.#read();
+      const meta = await readArchive(this.#options.runtime.crypto, archive(), { onState: () => {} });
       return { servers: meta.servers, term: termAfterMove(meta) };
     };
   }
@@ -132,22 +128,21 @@ export class InitialRestore {
     await raft.whenApplied(await raft.readIndex(), readTimeout);
     const voters = raft.servers().filter(({ voter }) => voter);
     const missing = voters.filter(({ id }) => !holders.some(({ tags }) => tags["id"] === id && tags["restore"] === this.#digest));
-    // The others do not matter then. One that missed this move announces the file of an earlier one.
+    // A majority suffices: a server that missed this move announces the file of an earlier one.
     const hasMajority = this.#isPrepared && voters.length - missing.length >= majority(voters.length);
     if (!catalog.isNew) {
       if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
     } else if (!hasMajority && new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
       const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
-      const remedy = this.#isPrepared ? 'Stop them, and run "consul migrate undo" and "consul migrate in"' : "Restart them";
-      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). ${remedy} with the same one`);
+      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). See docs/guides/moving.md`);
     } else if (this.#file !== "") {
       if (this.#isPrepared && !hasMajority)
         throw new Error(
           `waiting for a majority of the voters to have the snapshot. Prepare these with "consul migrate in", and let them join: ${missing.map(({ address }) => address).join(", ")}`,
         );
-      const { content, compression } = await this.#read();
+      const [archive] = await this.#read();
       // This server may lose its leadership meanwhile, and its successor may finish first.
-      await archives.restore(openArchive(content, compression), { partial: this.#isPartial, onlyIfNew: true });
+      await archives.restore(archive, { partial: this.#isPrepared || config.restorePartial, onlyIfNew: true });
     } else if (holders.length > 0 || catalog.restoringId !== undefined) {
       const holder = holders.find(({ status }) => status === "alive");
       if (holder !== undefined) await raft.transferLeadership(holder.tags["id"]);
@@ -172,11 +167,12 @@ export class InitialRestore {
     return this.#options.runtime.clock.monotonic() < this.#rejoinDeadline;
   }
 
-  async #read(): Promise<{ readonly content: Bytes; readonly compression: Compression }> {
+  async #read(): Promise<readonly [archive: ReturnType<typeof openArchive>, content: Bytes]> {
     const { runtime } = this.#options;
     const { host, compression } = runtime;
     if (host === undefined || compression === undefined) throw new Error(`the runtime "${runtime.name}" cannot read files`);
     if (((await host.stat(this.#file))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
-    return { content: await host.readFile(this.#file), compression };
+    const content = await host.readFile(this.#file);
+    return [openArchive(content, compression), content];
   }
 }

@@ -36,7 +36,7 @@ type PlainEffect =
   | "caRoots" //              the same, and it ends that creation
   | "write";
 
-/** A part of a record that agents or servers write again, but in which they keep a user's change. */
+/** A part of a record that agents or servers write again, but that only a user changes. */
 export type UserValue = readonly [key: string, value: string];
 
 export function tagsValue(

@@ -311,7 +311,11 @@ describe("consul migrate undo", () => {
     ["a registration at a failed node", false, [failed, command(0, node)]],
     ["a deregistration shortly before a failure", false, [alive, removal, failed]],
     ["the removal of an agent's node", false, [alive, command(1, node)]],
-    ["a built-in policy that was written again", true, [policy("A built-in policy that grants read and write access to all Consul features")]],
+    [
+      "a built-in policy that was written again",
+      true,
+      [policy("A built-in policy that grants read and write access to all Consul features")],
+    ],
     ["a new description of a built-in policy", false, [policy("b")]],
     ["a node without an agent", false, [command(0, node)]],
     ["the removal of a node without an agent", false, [command(1, node)]],
