@@ -463,20 +463,19 @@ export class RaftMachine implements Machine<RaftInput> {
    * Does the same as the option `bootstrap`, on a running machine. No other server can lead yet, so
    * this one campaigns without waiting for a timeout.
    */
-  #onBootstrap(configuration: Configuration, term = 1): void {
+  #onBootstrap(configuration: Configuration, term?: number): void {
     const raft = this.#raft;
     if (raft.log.last > 0 || raft.leader !== undefined) return;
-    if (raft.term < term) raft.changeHardState(term, undefined);
-    this.#bootstrap(configuration);
+    this.#bootstrap(configuration, term);
     onConfigurationChanged(raft);
     if (raft.isVoter) onElectionTimeout(raft);
   }
 
-  #bootstrap(configuration: Configuration): void {
+  #bootstrap(configuration: Configuration, term = 1): void {
     const raft = this.#raft;
     // The term is above 0 when this server has voted before, for a cluster that was then not
     // bootstrapped.
-    if (raft.term === 0) raft.changeHardState(1, undefined);
+    if (raft.term < term) raft.changeHardState(term, undefined);
     const entry: LogEntry = { index: 1, term: 1, type: entryConfiguration, data: encodeConfiguration(configuration) };
     raft.log.append(entry);
     raft.membership.appended([entry]);
