@@ -12,6 +12,7 @@ import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { probePort } from "../port-probe.ts";
 import type { ServerSettings } from "./configuration.ts";
+import type { UserValue } from "./effects.ts";
 import { consulLogStoreFiles, type Disk, listDirectory, type ConsulOrProconsul, detectLogOwner } from "./logs.ts";
 
 export interface DirectoryOptions {
@@ -21,7 +22,6 @@ export interface DirectoryOptions {
 }
 
 export interface DataDirectory extends Disk, DirectoryOptions {
-  readonly context: CliContext;
   readonly path: string;
 }
 
@@ -34,12 +34,17 @@ export interface MoveRecord {
   readonly start?: MoveStart;
 }
 
-/** The facts of the snapshot that `consul migrate undo` needs. */
+/** The facts of the snapshot that later commands need. */
 export interface MoveStart {
+  /** The new servers' elections begin above this term. */
+  readonly term: number;
   /** Node IDs. */
   readonly voters: readonly string[];
-  /** The names of the nodes that have an agent. */
+  readonly voterNames: readonly string[];
+  /** The names of the nodes whose agent is alive. */
   readonly agents: readonly string[];
+  readonly values: readonly UserValue[];
+  readonly datacenter: string | undefined;
   readonly hasCa: boolean;
   /** The address of this server. */
   readonly address: string | undefined;
@@ -124,6 +129,10 @@ export function otherProgram(program: ConsulOrProconsul): ConsulOrProconsul {
 
 export function keptLogName(program: ConsulOrProconsul): string {
   return `raft.${program.toLowerCase()}`;
+}
+
+export function undoneLogName(program: ConsulOrProconsul): string {
+  return `raft.undone-${program.toLowerCase()}`;
 }
 
 /** The name of the log of `program` that a move has set aside, if there is one. */
