@@ -136,7 +136,8 @@ export class InitialRestore {
       if (config.restore !== "") logger.log("info", "the cluster has state already; not restoring", { file: config.restore });
     } else if (!hasMajority && new Set(holders.map(({ tags }) => tags["restore"])).size > 1) {
       const files = holders.map(({ name, tags }) => `${name} has ${tags["restore"]}`).join(", ");
-      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). See docs/guides/moving.md`);
+      const remedy = this.#isPrepared ? 'Stop them, and run "consul migrate undo" and "consul migrate in"' : "Restart them";
+      throw new Error(`the servers have different files for -restore (by SHA-256, ${files}). ${remedy} with the same one`);
     } else if (this.#file !== "") {
       if (this.#isPrepared && !hasMajority)
         throw new Error(

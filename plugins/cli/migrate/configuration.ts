@@ -46,7 +46,7 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   };
   const sections = pluginConfigKeys((await context.builtInPlugins?.()) ?? []);
   const config = await orFail(
-    "Proconsul refuses this configuration. Correct it, or give only -data-dir",
+    "Proconsul refuses this configuration. Correct it, or add what the agent gets as flags with -data-dir and -hcl",
     loadConfig({ ...sources, sections, defaultsFor }, context.host),
   );
   if (!config.server) throw new CommandError("This is the configuration of a client agent, which needs no preparation");
@@ -74,8 +74,9 @@ export function requireAcceptedSettings(context: CliContext, { config, keys }: S
   if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
   const refused = keys.filter((key) => keysUnknownToConsul.has(key) || key in config.sections);
   if (config.plugins.length > 0) refused.push("plugins");
+  const tokens = config.acl.issuesAgentTokens ? ", and set acl.tokens.agent and acl.tokens.dns instead" : "";
   if (refused.length > 0)
     throw new CommandError(
-      `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration`,
+      `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration${tokens}`,
     );
 }
