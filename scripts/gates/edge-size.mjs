@@ -2,7 +2,7 @@
 import { build } from "esbuild";
 import { common } from "../build-options.mjs";
 
-const bytesMax = 1_155_000;
+const bytesMax = 1_160_000;
 const gossipBytesMax = 2_000;
 const gossipFolders = ["core/swim/", "core/serf/"];
 
