@@ -67,6 +67,20 @@ const killed = (directory: string) => rm(join(directory, "durable"), { force: tr
 const segments = async (directory: string) => (await readdir(directory)).filter((name) => name.endsWith(".wal")).sort();
 
 describe("the WAL on disk", () => {
+  it("the WAL and the snapshots keep a term above 2^32, as it is after a move from Consul", () =>
+    inTemporary(async (directory) => {
+      const term = 5_120_000_007_171;
+      const first = await openAt(directory);
+      await first.raft.load();
+      await first.raft.write({ hardState: { term, votedFor: "x" }, entries: [entry(1, term, "a")] });
+      await first.snapshots.save({ index: 1, term, configuration: utf8("c"), configurationIndex: 1 }, stream());
+      await first.close();
+      const second = await openAt(directory);
+      const [{ hardState, entries }, snapshot] = [await second.raft.load(), await second.snapshots.latest()];
+      await second.close();
+      assert.deepEqual([hardState.term, entries[0]?.term, snapshot?.term], [term, term, term]);
+    }));
+
   it("the WAL rolls over to new segments, and compaction deletes the obsolete ones", () =>
     inTemporary(async (directory) => {
       const { store } = await openLog(directory);

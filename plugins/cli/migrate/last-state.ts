@@ -22,11 +22,14 @@ export async function findWriteAfterSnapshot(
   const savedBy: ConsulOrProconsul = meta.release === undefined ? "Consul" : "Proconsul";
   const lastCommit = savedBy === program ? meta.lastCommit : undefined;
   const servers = new Set(meta.servers.map(({ id }) => id));
+  // Consul would elect a late server that has a file with a higher index (`termAfterMove`), and
+  // lose all writes since the move. So no majority may accept a file if there can be a later one.
+  const countsEveryEntry = program === "Proconsul" && meta.servers.filter(({ voter }) => voter).length > 1;
   let first: number | undefined;
   for await (const { index, term, effect } of readLogEntries(disk, program, { folder, after })) {
     // A server repeats the registrations of its own node when it starts.
-    if (effect.kind !== "none" && !(effect.kind === "register" && servers.has(effect.id) && effect.values.length === 0))
-      first ??= index;
+    const isRepeated = effect.kind === "register" && servers.has(effect.id) && effect.values.length === 0;
+    if (countsEveryEntry || (effect.kind !== "none" && !isRepeated)) first ??= index;
     if (first === undefined) continue;
     // The leader of a later term commits all entries that it finds in its log.
     if (lastCommit === undefined || first <= lastCommit.index || term > lastCommit.term)

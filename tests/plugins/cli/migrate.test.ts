@@ -418,6 +418,28 @@ describe("consul migrate back", () => {
     assert.equal((await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }))).code, 0);
   });
 
+  it("`consul migrate back` rejects a snapshot before committed bookkeeping, unless it has only one voter", async () => {
+    const servers = [nodeId, "b", "c"].map((id) => ({ id, address: "127.9.0.1:8300", voter: true }));
+    const dataDir = await withProconsulLog(directory({}), [userCommand, { kind: "tombstonesReap", index: 1 }]);
+    for (const [meta, isAccepted] of [
+      [{ servers }, false],
+      [{ servers, lastCommit: { term: 2, index: 1 } }, true],
+      [{}, true],
+    ] as const) {
+      const { code, output } = await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 1, ...meta }), "-dry-run");
+      assert.deepEqual([code, outdated.test(output)], isAccepted ? [0, false] : [1, true], output);
+    }
+  });
+
+  it("`consul migrate back` keeps all digits of a term above 2^32 in Consul's snapshot and log store", async () => {
+    const dataDir = await ofProconsul();
+    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 5e9, term: 5e12 + 1 }));
+    const meta = readFileSync(join(dataDir, "raft/snapshots/10120000000001-5000000000-0/meta.json"), "utf8");
+    assert.match(meta, /"Term":10120000000001,/);
+    const store = readFileSync(join(dataDir, "raft/raft.db"));
+    assert.equal(store.readBigUInt64BE(store.indexOf("CurrentTerm") + "CurrentTerm".length), 10_120_000_000_001n);
+  });
+
   it("`consul migrate back` rejects a snapshot from before the last `migrate in` despite a longer log", async () => {
     const dataDir = await ofProconsul();
     writeFileSync(join(dataDir, "raft/migrate.json"), '{"to":"Proconsul","sha256":"","index":40}');
