@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { entries } from "../../../plugins/cli/command-table.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { root } from "../../support/program.ts";
+import { root } from "../../support/system.ts";
 import { typeHere } from "../../support/type-here.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { visitRecords } from "../../../core/archive/inspect.ts";
 import { encode, encodeAll } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { root } from "../../support/program.ts";
+import { root } from "../../support/system.ts";
 import { typeHere } from "../../support/type-here.ts";
 
 const vector = (name: string) => readFileSync(join(root, "tests/vectors/consul-1.21", name));
