@@ -512,7 +512,10 @@ export class Agent implements AgentApi {
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
-      onFullSyncNeeded: () => this.#antiEntropy.syncFull(),
+      onFullSyncNeeded: () => {
+        this.#reboot.retryNow();
+        this.#antiEntropy.syncFull();
+      },
       onEnd: (code) => onEnd?.(code),
     };
     if (config.server) return new Server(options, network);

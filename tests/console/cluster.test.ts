@@ -48,7 +48,7 @@ describe("the Cluster and Events pages", needsChromium, () => {
     const worker = await site.client("worker-04", hcl);
     await site.put("/v1/agent/service/register", { Name: "search-indexer" }, worker);
     await until<unknown[]>(site.agent.ports.http, "/v1/catalog/service/search-indexer", (found) => found.length === 1);
-    const { ID } = await site.put<{ ID: string }>("/v1/session/create", { Node: "worker-04" });
+    const { ID } = await site.put<{ ID: string }>("/v1/session/create", {}, worker);
     await site.put(`/v1/kv/cron/reindex?acquire=${ID}`);
     await worker.stop();
     for (const [at, Node] of ["db-01", ...Object.values(hostile)].entries()) {

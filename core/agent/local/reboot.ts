@@ -78,6 +78,14 @@ export class Reboot {
     this.#repeat(retryDelayMin);
   }
 
+  /**
+   * Call this when servers have become reachable. Other agents can now create sessions for this
+   * node, and a late attempt would end those, too.
+   */
+  retryNow(): void {
+    if (this.#timer !== undefined) this.#schedule(0, retryDelayMin);
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -112,11 +120,8 @@ export class Reboot {
 
   #repeat(delay: Millis): void {
     if (this.#pendingBoot === undefined || this.#isStopped) return;
-    const { clock, logger } = this.#options;
-    const again = (delayMax: Millis): void => {
-      if (this.#pendingBoot === undefined || this.#isStopped) return;
-      this.#timer = clock.after(Math.min(delay, delayMax), () => this.#repeat(Math.min(2 * delay, delayMax)));
-    };
+    const { logger } = this.#options;
+    const again = (delayMax: Millis): void => this.#schedule(Math.min(delay, delayMax), Math.min(2 * delay, delayMax));
     this.#sharedAttempt().then(
       () => again(deniedDelayMax),
       (error: unknown) => {
@@ -124,6 +129,12 @@ export class Reboot {
         again(retryDelayMax);
       },
     );
+  }
+
+  #schedule(delay: Millis, nextDelay: Millis): void {
+    if (this.#pendingBoot === undefined || this.#isStopped) return;
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.after(delay, () => this.#repeat(nextDelay));
   }
 
   #sharedAttempt(): Promise<"done" | "denied"> {
