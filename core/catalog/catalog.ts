@@ -39,7 +39,7 @@ import type { RecordChange, Retention } from "./model/changes.ts";
 import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
 import { updateCoordinates } from "./apply/coordinates.ts";
 import type { RemovalLog } from "./tables/removal-log.ts";
-import { evaluate, evaluateLong, hasLongResult } from "./query/definitions.ts";
+import { evaluate, evaluateLong, hasLongResult, lowestIndex } from "./query/definitions.ts";
 import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
 import { checkCommandLimits } from "./apply/command-limits.ts";
 import { growsState } from "./apply/growth.ts";
@@ -134,7 +134,7 @@ export class Catalog {
 
   /** The index of the last restore, or 0. */
   get restoreIndex(): LogIndex {
-    return this.#tables.indexOf(topics.restore) ?? 0;
+    return lowestIndex(this.#tables);
   }
 
   /** ID of the restore that has begun and has not ended. */

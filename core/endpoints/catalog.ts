@@ -8,7 +8,7 @@ import { idKey, idPrefixKey } from "../catalog/model/uuid.ts";
 import type { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
-import { foldCase } from "../types/names.ts";
+import { sameName } from "../types/names.ts";
 import {
   type Call,
   doneResult,
@@ -153,7 +153,7 @@ export const nodeServiceList: ReadMethod<"nodeServices"> = {
 function decodeRequestedNode(found: Fields, requested: string): NodeRecord | undefined {
   if (found.value("Node") === null) return undefined;
   const node = decodeNode(found.fields("Node"));
-  if (foldCase(node.node) === foldCase(requested)) return node;
+  if (sameName(node.node, requested)) return node;
   const prefix = idPrefixKey(requested);
   return prefix !== undefined && idKey(node.id).startsWith(prefix) ? node : undefined;
 }

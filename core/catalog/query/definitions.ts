@@ -216,7 +216,7 @@ export function evaluateLong(tables: Tables, query: Query, resultFilter?: Result
  * Restored rows keep their indexes. If answers did too, a watcher that was between two requests
  * would ask with a higher index, and sleep through the restore.
  */
-function lowestIndex(tables: Tables): LogIndex {
+export function lowestIndex(tables: Tables): LogIndex {
   return tables.indexOf(topics.restore) ?? 0;
 }
 
