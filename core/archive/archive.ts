@@ -65,7 +65,7 @@ export interface ArchiverOptions {
   readonly logger: Logger;
   readonly watchMemory?: WatchMemory;
   /** Whether another datacenter runs Consul 1.9 or later, which copies intentions as entries. */
-  readonly hasEntryReplicas?: () => boolean;
+  readonly hasNewerConsulInWan?: () => boolean;
 }
 
 interface ArchiveRestore {
@@ -112,8 +112,8 @@ export class Archiver {
       if (stale && catalog.isNew) throw new AgentError("storage-failed", { message: nothingToSave });
       taken.push(catalog.snapshot("operator"));
       taken.push(catalog.snapshot("operator"));
-      const hasEntryReplicas = this.#options.hasEntryReplicas?.() === true;
-      const stateOf = (copy: 0 | 1) => this.#inTurns(taken[copy] as CatalogSnapshot, hasEntryReplicas);
+      const hasNewerConsulInWan = this.#options.hasNewerConsulInWan?.() === true;
+      const stateOf = (copy: 0 | 1) => this.#inTurns(taken[copy] as CatalogSnapshot, hasNewerConsulInWan);
       const wall = clock.wall();
       const { size, sha256 } = await this.#measure(stateOf(0));
       const { term } = raft;
@@ -188,8 +188,8 @@ export class Archiver {
     return { size, sha256: hash.digest() };
   }
 
-  async *#inTurns(snapshot: CatalogSnapshot, hasEntryReplicas: boolean): AsyncGenerator<Bytes> {
-    yield* piecesInTurns(this.#options.clock, writeState(snapshot, this.#options.crypto, hasEntryReplicas));
+  async *#inTurns(snapshot: CatalogSnapshot, hasNewerConsulInWan: boolean): AsyncGenerator<Bytes> {
+    yield* piecesInTurns(this.#options.clock, writeState(snapshot, this.#options.crypto, hasNewerConsulInWan));
     snapshot.release();
   }
 

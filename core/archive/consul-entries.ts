@@ -64,7 +64,7 @@ export function translateIntention(fields: Fields): TranslatedRecord {
 export function* encodeEntriesAndIntentions(
   entries: readonly ConfigEntryRecord[],
   intentions: readonly IntentionRecord[],
-  hasEntryReplicas: boolean,
+  hasNewerConsulInWan: boolean,
 ): Generator<ConsulRecord> {
   for (const record of entries) {
     const forConsul = withoutNulls(record.entry as JsonObject) as ConfigEntryRecord["entry"];
@@ -74,7 +74,7 @@ export function* encodeEntriesAndIntentions(
   }
   yield* encodeExtensionRows("intentions", intentions);
   const fitsConsul18 =
-    !(hasEntryReplicas && intentions.some(({ id }) => id === "")) &&
+    !(hasNewerConsulInWan && intentions.some(({ id }) => id === "")) &&
     !entries.some((row) => entryUnsupportedByConsul18(["configEntries", row])) &&
     !intentions.some((row) => entryUnsupportedByConsul18(["intentions", row]));
   if (fitsConsul18) {

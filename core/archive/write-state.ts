@@ -37,16 +37,20 @@ import {
 import { isZeroValue } from "../types/json.ts";
 
 /** Yields the state in pieces. Equal snapshots give equal bytes. */
-export function writeState(snapshot: CatalogSnapshot, crypto: Crypto, hasEntryReplicas = false): Generator<Bytes> {
+export function writeState(snapshot: CatalogSnapshot, crypto: Crypto, hasNewerConsulInWan = false): Generator<Bytes> {
   function* values(): Generator<Encodable> {
     yield { LastIndex: snapshot.lastIndex };
     // In msgpack, a number below 128 is its own byte.
-    for (const record of stateRecords(snapshot, crypto, hasEntryReplicas)) yield* record;
+    for (const record of stateRecords(snapshot, crypto, hasNewerConsulInWan)) yield* record;
   }
   return encodePiecesLazily(values());
 }
 
-function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto, hasEntryReplicas: boolean): Generator<ConsulRecord> {
+function* stateRecords(
+  { tables, kvIndex }: CatalogSnapshot,
+  crypto: Crypto,
+  hasNewerConsulInWan: boolean,
+): Generator<ConsulRecord> {
   const { indexes = [], ca = [], configEntries = [], intentions = [], ...others } = tables;
   const encoders = rowEncoders();
   for (const [table, rows] of Object.entries(others)) {
@@ -58,7 +62,7 @@ function* stateRecords({ tables, kvIndex }: CatalogSnapshot, crypto: Crypto, has
   yield* encodeEntriesAndIntentions(
     [...configEntries] as ConfigEntryRecord[],
     [...intentions] as IntentionRecord[],
-    hasEntryReplicas,
+    hasNewerConsulInWan,
   );
   // These come last, because Consul moves its indexes while it restores rows.
   const ownIndexes: unknown[] = [];

@@ -214,7 +214,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
     store,
     raft,
     watchMemory: () => budget.watchGrowth(),
-    hasEntryReplicas: () => members.members("wan").some(({ tags }) => "ft_si" in tags && !("proconsul" in tags)),
+    hasNewerConsulInWan: () => members.members("wan").some(({ tags }) => "ft_si" in tags && !("proconsul" in tags)),
   });
   const initialRestore = new InitialRestore({
     queryCache,

@@ -37,7 +37,7 @@ class World {
   readonly snapshots: Archiver;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};
-  hasEntryReplicas = false;
+  hasNewerConsulInWan = false;
   #index = 100;
   #ids = 0;
 
@@ -59,7 +59,7 @@ class World {
       clock: this.clock,
       crypto: { ...createCrypto(), randomBytes: (length) => new Uint8Array(length).fill(++this.#ids) },
       logger,
-      hasEntryReplicas: () => this.hasEntryReplicas,
+      hasNewerConsulInWan: () => this.hasNewerConsulInWan,
     });
   }
 
@@ -107,7 +107,7 @@ describe("snapshot save and restore", () => {
       return dryRunRestore(crypto, source, await verifyArchive(crypto, source));
     };
     assert.deepEqual(await unsupportedByConsul18(), []);
-    world.hasEntryReplicas = true;
+    world.hasNewerConsulInWan = true;
     assert.deepEqual(await unsupportedByConsul18(), ["service-intentions"]);
   });
 
