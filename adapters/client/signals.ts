@@ -1,5 +1,6 @@
-/** Runs the shutdown on SIGINT and SIGTERM, while a client has a registration, server or lock. */
+/** Runs the shutdown at a request to stop, while a client has a registration, server or lock. */
 import { type Lifecycle, shutDown } from "./shutdown.ts";
+import { countOwnListeners, listenTo, terminationEvents } from "./stop-events.ts";
 
 /** Those that a shell reports. Raising the signal again instead would not end PID 1. */
 const exitCodes = { SIGINT: 130, SIGTERM: 143 } as const;
@@ -9,9 +10,7 @@ const duplicateWindow = 250;
 /** Signals belong to the process, so all clients share these. */
 const lifecycles = new Set<Lifecycle>();
 let current: { readonly began: number; readonly closing: Promise<void>; isUnhandled: boolean } | undefined;
-/** A program can have several copies of this package. The last one to finish ends the process. */
-const ownListener = Symbol.for("proconsul.signalListener");
-Object.assign(onSignal, { [ownListener]: true });
+let removers: (() => void)[] = [];
 
 /** The `onChange` of a life cycle. */
 export function updateSignalListeners(lifecycle: Lifecycle): void {
@@ -22,17 +21,14 @@ export function updateSignalListeners(lifecycle: Lifecycle): void {
     lifecycle.closing ??= current?.closing;
   } else if (!current) lifecycles.delete(lifecycle);
   if (wasListening === lifecycles.size > 0) return;
-  // Ours comes first, so that it still sees the program's listeners that are called only once.
-  for (const name of Object.keys(exitCodes))
-    if (wasListening) globalThis.process?.off(name, onSignal);
-    else globalThis.process?.prependListener(name as "SIGINT", onSignal);
+  for (const remove of removers) remove();
+  removers = wasListening || !globalThis.process ? [] : ["SIGINT", ...terminationEvents()].map((name) => listenTo(name, onSignal));
 }
 
 /** A listener keeps the signal from ending the process. So if it is the only one, it does that. */
 async function onSignal(name: string): Promise<void> {
-  const exit = () => process.exit(exitCodes[name as keyof typeof exitCodes]);
-  const countOwn = () => process.listeners(name as "SIGINT").filter((listener) => ownListener in listener).length;
-  const isUnhandled = process.listenerCount(name) - countSignalExitListeners() <= countOwn();
+  const exit = () => process.exit(exitCodes[name === "SIGINT" ? name : "SIGTERM"]);
+  const isUnhandled = process.listenerCount(name) - (name === "message" || name === "SIGBREAK" ? 0 : countSignalExitListeners()) <= countOwnListeners(name);
   if (current) {
     // The program's listener may have removed itself, and raised the signal again.
     current.isUnhandled ||= isUnhandled;
@@ -41,8 +37,9 @@ async function onSignal(name: string): Promise<void> {
   current = { began: performance.now(), closing: shutDown(lifecycles), isUnhandled };
   for (const lifecycle of lifecycles) lifecycle.closing = current.closing;
   await current.closing;
-  if (current.isUnhandled) process.off(name, onSignal);
-  if (current.isUnhandled && countOwn() === 0) exit();
+  // Of several copies of this package, the last one to finish ends the process.
+  if (current.isUnhandled) for (const remove of removers) remove();
+  if (current.isUnhandled && countOwnListeners(name) === 0) exit();
   current = undefined;
   for (const lifecycle of lifecycles) {
     lifecycle.closing = undefined;

@@ -9,5 +9,5 @@ if (!requestPermission({ name: "env" })) {
   console.error("consul: Requires env access to read CONSUL_HTTP_ADDR and other settings, run again with the --allow-env flag");
   process.exit(1);
 }
-closeDebuggerAtSignal();
+if (process.platform !== "win32") closeDebuggerAtSignal();
 await runConsul(createRuntime({ gated: true }));

@@ -116,7 +116,7 @@ export function bindErrorCode(error: unknown, port: number): ErrorCode {
  */
 export function processStartError(file: string, cause: unknown): Error {
   const missing = errnoOf(cause) === "ENOENT";
-  const message = file.includes("/")
+  const message = /[\\/]/.test(file)
     ? `fork/exec ${file}: ${goErrorText(cause)}`
     : missing
       ? `exec: "${file}": executable file not found in $PATH`

@@ -3,6 +3,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { listenTo, terminationEvents } from "../client/stop-events.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { denoFiles } from "./deno-files.ts";
@@ -110,8 +111,12 @@ function writeAll(clock: Clock, descriptor: 1 | 2, content: Bytes): Error | unde
 
 const onSignal: Host["onSignal"] = (signal, receive, cancel) => {
   if (cancel?.aborted === true) return;
-  process.on(signal, receive);
-  cancel?.addEventListener("abort", () => process.off(signal, receive));
+  // Windows has no SIGUSR1, and its SIGHUP asks for no reload.
+  if (process.platform === "win32" && (signal === "SIGHUP" || signal === "SIGUSR1")) return;
+  for (const event of signal === "SIGTERM" ? terminationEvents() : [signal]) {
+    const stopListening = listenTo(event, () => receive());
+    cancel?.addEventListener("abort", stopListening);
+  }
 };
 
 const endBy: Host["endBy"] = (signal) => {

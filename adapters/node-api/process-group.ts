@@ -10,6 +10,7 @@ import type { ProcessExit, ProcessGroupCommand, RunningProcessGroup } from "../.
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, processStartError } from "./go-errors.ts";
+import { invocationOf } from "./invocation.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -53,7 +54,7 @@ echo ready
   kill -KILL 0
 }`;
 
-export function startGroup(clock: Clock, { argv, env, stdin, grace }: ProcessGroupCommand): RunningProcessGroup {
+export function startGroup(clock: Clock, { stdin, grace, ...command }: ProcessGroupCommand): RunningProcessGroup {
   let child: ChildProcess | undefined;
   let watchdog: ChildProcess | undefined;
   let killedAt = Infinity;
@@ -68,9 +69,10 @@ export function startGroup(clock: Clock, { argv, env, stdin, grace }: ProcessGro
     signal("SIGKILL");
   };
   const ended = new Promise<ProcessExit>((resolve, reject) => {
+    const { argv, env } = invocationOf(command.argv, command.env);
     const { spawn } = childProcess();
     child = spawn(shell, ["-c", starterScript, "sh", ...argv], {
-      env: { ...process.env, ...env },
+      env,
       detached: true,
       stdio: [stdin === "inherit" ? "inherit" : "ignore", "inherit", "inherit", "pipe"],
     }).on("error", reject);
@@ -120,7 +122,8 @@ async function endOf(child: ChildProcess, starter: Duplex, file: string): Promis
   return code === "" ? end : { kind: "failed", error: processStartError(file, Object.assign(new Error(code), { code })) };
 }
 
-function signalGroup(leader: ChildProcess | undefined, signal: string | 0): "sent" | "denied" | "empty" {
+/** Avoids child.kill, after which Deno reports every end as caused by that signal. */
+export function signalGroup(leader: ChildProcess | undefined, signal: string | 0): "sent" | "denied" | "empty" {
   if (leader?.pid === undefined) return "empty";
   try {
     process.kill(-leader.pid, signal);

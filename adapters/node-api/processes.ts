@@ -12,23 +12,21 @@ import type {
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { lazyBuiltin } from "./builtin.ts";
 import { isResourceExhaustion, processStartError } from "./go-errors.ts";
+import { type Invocation, invocationOf, programOf } from "./invocation.ts";
 import { startGroup } from "./process-group.ts";
+import { type ProcessTree, spawnTree } from "./process-tree.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
-
-const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 /**
  * After a command has ended, its output is looked at in this interval. If nothing has come between
  * two polls, only children that the command left behind can still write, and the output is cut off.
  */
 const strayQuietMillis = 1_000;
+/** The ERRORLEVEL of cmd after a command that it did not find. */
+const notFoundByCmd = 9009;
 
-/**
- * `ProcessRunner` over node:child_process. `run` gives the command a process group of its own, so
- * that its children can be killed with it.
- */
+/** `ProcessRunner` over node:child_process. */
 export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
   return {
     run: (command, cancel) => runWithRetries(clock, resourceExhaustion, command, cancel),
@@ -52,30 +50,27 @@ async function runWithRetries(
   try {
     return await resourceExhaustion.outlast(attempt, command.timeout);
   } catch (error) {
-    return { kind: "failed", error: processStartError(command.argv[0], error) };
+    return { kind: "failed", error: processStartError(programOf(command.argv), error) };
   }
 }
 
 function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined): Promise<ProcessResult> {
   if (cancel?.aborted === true) return Promise.resolve(cancelled(cancel));
-  const [file, ...args] = command.argv;
-  let child: ChildProcess;
+  const file = programOf(command.argv);
+  let tree: ProcessTree;
   try {
-    child = childProcess().spawn(file, args, {
-      env: { ...process.env, ...command.env },
-      detached: true,
-      stdio: [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"],
-    });
+    tree = spawnTree(invocationOf(command.argv, command.env), [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"]);
   } catch (error) {
     return Promise.resolve({ kind: "failed", error: processStartError(file, error) });
   }
+  const { child, signal } = tree;
   return new Promise((resolve) => {
     const output = new OutputTail(command.outputBytesMax);
     const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
     let killedFor: "timeout" | "cancel" | undefined;
     const kill = (why: "timeout" | "cancel"): void => {
       killedFor ??= why;
-      killGroup(child);
+      signal("SIGKILL");
     };
     const timer = clock.after(command.timeout, () => kill("timeout"));
     const onCancel = (): void => kill("cancel");
@@ -106,14 +101,16 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
 }
 
 function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): RunningCommand {
-  const [file, ...args] = argv;
+  const file = programOf(argv);
   const out = output === "inherit" ? "inherit" : "pipe";
-  let child: ChildProcess;
+  let invocation: Invocation;
+  let tree: ProcessTree;
   try {
-    child = childProcess().spawn(file, args, {
-      env: { ...process.env, ...env },
-      stdio: [stdin === "inherit" ? "inherit" : "ignore", out, out],
-    });
+    invocation = invocationOf(argv, env);
+    // Both outputs of a shell go into one pipe, so that their lines stay in order.
+    if ("line" in argv && out === "pipe" && process.platform !== "win32")
+      invocation = { ...invocation, argv: ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', ...invocation.argv] };
+    tree = spawnTree(invocation, [stdin === "inherit" ? "inherit" : "ignore", out, out]);
   } catch (error) {
     return {
       pid: undefined,
@@ -121,6 +118,9 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
       ended: Promise.resolve({ kind: "failed", error: processStartError(file, error) }),
     };
   }
+  const { child, signal } = tree;
+  if (out === "inherit" && process.platform === "win32") child.once("exit", () => signal("SIGKILL"));
+  const codeOf = (code: number | null): number => (code === 1 && invocation.isMissing ? notFoundByCmd : (code ?? -1));
   let piecesPassed = 0;
   const passing = async (piece: Bytes): Promise<void> => {
     if (output !== "inherit") await output(piece);
@@ -130,25 +130,11 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
     child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
     cutStrayOutput(clock, child, () => piecesPassed);
     child.on("close", (code, signal) =>
-      resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),
+      resolve(signal === null ? { kind: "exited", code: codeOf(code) } : { kind: "signalled", signal }),
     );
   });
   const passed = output === "inherit" ? [] : [child.stdout, child.stderr].map((stream) => passOn(stream, passing));
   const ended = Promise.all([closed, ...passed]).then(([end]) => end);
-  let over = false;
-  child.once("exit", () => {
-    over = true;
-  });
-  // child.kill is not used: after it, Deno reports every end as caused by that signal, whatever the
-  // command made of it.
-  const signal: RunningCommand["signal"] = (name) => {
-    if (child.pid === undefined || over) return;
-    try {
-      process.kill(child.pid, name);
-    } catch {
-      // The command has just ended.
-    }
-  };
   return { pid: child.pid, signal, ended };
 }
 
@@ -190,16 +176,6 @@ function cutStrayOutput(clock: Clock, child: ChildProcess, moved: () => number, 
 
 function cancelled(cancel: Cancel | undefined): ProcessResult {
   return { kind: "failed", error: new AgentError("cancelled", { message: "context canceled", cause: cancel?.reason }) };
-}
-
-/** Kills the whole process group, which a negative process id stands for. */
-function killGroup(child: ChildProcess): void {
-  if (child.pid === undefined) return;
-  try {
-    process.kill(-child.pid, "SIGKILL");
-  } catch {
-    child.kill("SIGKILL");
-  }
 }
 
 function feed(child: ChildProcess, stdin: Bytes | undefined): void {

@@ -16,7 +16,8 @@ const shortName = "/proc/self/comm";
  * and `killall` find it by its name, and to those who send signals.
  */
 export function setProcessIdentity(name: string, args: readonly string[]): void {
-  const known = os().constants.signals;
+  // Bun and Deno can list signals of Unix on Windows, too.
+  const known = process.platform === "win32" ? {} : os().constants.signals;
   for (const signal of ignoredSignals) if (signal in known) process.on(signal, () => {});
   process.title = [name, ...args].join(" ");
   try {

@@ -71,7 +71,7 @@ export interface Host {
   outputWritten(): Promise<void>;
   /** All of standard input, up to `bytesMax`. Rejects with `too-large` beyond that. */
   stdin(bytesMax: number): Promise<Bytes>;
-  /** Calls `receive` at each such signal, until cancelled. */
+  /** Calls `receive` at each such signal, until cancelled. Other stop requests count as SIGTERM. */
   onSignal(signal: "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGUSR1", receive: () => void, cancel?: Cancel): void;
   /**
    * Tells the service manager (systemd) that started this process what it does. Does nothing if

@@ -10,16 +10,22 @@ export interface ProcessRunner {
    */
   run(command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult>;
   /**
-   * Starts a command without a time limit, in this process's own group. Never throws: if the start
-   * fails, `ended` reports it.
+   * Starts a command without a time limit, in its own process group. Never throws: if the start
+   * fails, `ended` reports it. On Windows, a command that inherits the output ends with its group.
    */
   start(command: StreamingCommand): RunningCommand;
   /**
    * Like `start`, in a process group of its own that does not outlive this process. The caller must
-   * call `allow` at once. Left out where there are no process groups.
+   * call `allow` at once. Left out where no watchdog can enforce that, as on Windows.
    */
   startGroup?(command: ProcessGroupCommand): RunningProcessGroup;
 }
+
+/**
+ * A program with its arguments, or a line for a shell. The system's shell is /bin/sh, or cmd on
+ * Windows. The user's is $SHELL, and without that the system's.
+ */
+export type CommandLine = readonly [string, ...string[]] | { readonly line: string; readonly shell: "user" | "system" };
 
 /** A command that writes to this process's own output. It has no controlling terminal. */
 export interface ProcessGroupCommand extends Omit<StreamingCommand, "output"> {
@@ -27,7 +33,7 @@ export interface ProcessGroupCommand extends Omit<StreamingCommand, "output"> {
   readonly grace: Millis;
 }
 
-/** A command with the processes that it starts. `signal` reaches all of them. */
+/** A command with the processes that it starts. */
 export interface RunningProcessGroup extends RunningCommand {
   /**
    * Lets the group run for `time` from now. It is killed when all such times are over, even if this
@@ -42,7 +48,7 @@ export interface RunningProcessGroup extends RunningCommand {
 
 /** A command whose output is needed while it is being written. */
 export interface StreamingCommand {
-  readonly argv: readonly [string, ...string[]];
+  readonly argv: CommandLine;
   /** Added to this process's own environment. */
   readonly env: Readonly<Record<string, string>>;
   /** This process's own standard input, or none. */
@@ -57,9 +63,7 @@ export interface StreamingCommand {
 export interface RunningCommand {
   /** Undefined when the command could not be started. */
   readonly pid: number | undefined;
-  /**
-   * Signals the command itself, but not the processes that it started. Harmless when it has ended.
-   */
+  /** Signals the whole group. Harmless when it has ended. On Windows, every signal kills. */
   signal(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): void;
   /** Resolves when the command has ended and its output is complete. Never rejects. */
   readonly ended: Promise<ProcessExit>;
@@ -72,9 +76,9 @@ export type ProcessExit =
   /** The command could not be started. The error has Go's message. */
   | { readonly kind: "failed"; readonly error: Error };
 
-/** A program to run, without a shell. `timeout` is in milliseconds. */
+/** A command to run. `timeout` is in milliseconds. */
 export interface ProcessCommand {
-  readonly argv: readonly [string, ...string[]];
+  readonly argv: CommandLine;
   /** Added to the agent's own environment. */
   readonly env: Readonly<Record<string, string>>;
   readonly timeout: Millis;

@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { createClient } from "proconsul/fetch";
 
 export const services = ["storefront", "orders", "payments"];
+const isWindows = process.platform === "win32";
 const thisRuntime = [process.execPath, ...("Deno" in globalThis ? ["run", "--allow-all"] : [])];
 
 /** `onEvent` gets each line that a service logs. */
@@ -19,12 +20,14 @@ export function createShop({ address, runtime = thisRuntime, onEvent = () => {} 
   async function start(name, version) {
     const file = fileURLToPath(new URL(`${name}.mjs`, import.meta.url));
     const env = { ...process.env, CONSUL_HTTP_ADDR: address, VERSION: version };
-    const child = spawn(runtime[0], [...runtime.slice(1), file], { env, stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(runtime[0], [...runtime.slice(1), file], { env, stdio: ["ignore", "pipe", "inherit", ...(isWindows ? ["ipc"] : [])] });
     const ended = once(child, "close");
     const instance = {
       name,
       stop(signal) {
-        child.kill(signal);
+        // On Windows, every signal kills at once. So this asks by a message, as PM2 does.
+        if (isWindows && signal === "SIGTERM") child.send("shutdown");
+        else child.kill(signal);
         return ended.finally(() => running.delete(instance));
       },
     };

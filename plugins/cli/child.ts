@@ -2,20 +2,12 @@
  * Helpers for commands that run other programs: the command line, and the text for how a program
  * ended.
  */
-import type { ProcessExit } from "../../core/ports/process-runner.ts";
+import type { CommandLine, ProcessExit } from "../../core/ports/process-runner.ts";
 import { unreachable } from "../../core/types/errors.ts";
-import type { CliContext } from "./context.ts";
 
-/**
- * Returns the words as a command line of their own, or as one line for a shell ($SHELL, or
- * /bin/sh).
- */
-export function childArgv(
-  { host }: CliContext,
-  shell: boolean,
-  words: readonly [string, ...string[]],
-): readonly [string, ...string[]] {
-  return shell ? [host.env["SHELL"] || "/bin/sh", "-c", words.join(" ")] : words;
+/** Returns the words as they are, or as one line for the user's shell. */
+export function childArgv(shell: boolean, words: readonly [string, ...string[]]): CommandLine {
+  return shell ? { line: words.join(" "), shell: "user" } : words;
 }
 
 /** Describes a failure in the words of Go's os/exec. Returns undefined if the program succeeded. */

@@ -26,5 +26,6 @@ export const execPlugin: Plugin = {
       if (exec !== undefined) exec.handle(event);
       else logger.log("info", "ignoring remote exec event, disabled.", { event_name: event.name, event_id: event.id });
     });
+    return { stop: async () => exec?.stop() };
   },
 };

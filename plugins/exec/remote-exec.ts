@@ -67,6 +67,8 @@ interface Job {
 
 export class RemoteExec {
   readonly #options: RemoteExecOptions;
+  readonly #kills = new Set<() => void>();
+  #isStopped = false;
   #running = 0;
 
   constructor(options: RemoteExecOptions) {
@@ -89,6 +91,12 @@ export class RemoteExec {
       .finally(() => {
         this.#running--;
       });
+  }
+
+  /** Kills all jobs, because nobody would read their output any more. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const kill of this.#kills) kill();
   }
 
   async #carryOut(event: UserEvent): Promise<void> {
@@ -128,17 +136,26 @@ export class RemoteExec {
 
   async #run(job: Job, results: Results): Promise<number> {
     const { host, logger, processes, clock, uniqueName } = this.#options;
-    const file = `${host.env["TMPDIR"] || "/tmp"}/rexec${uniqueName()}`;
+    const isWindows = host.platform === "win32";
+    const folder = isWindows ? host.env["TEMP"] || "C:/Windows/Temp" : host.env["TMPDIR"] || "/tmp";
+    const file = `${folder}/rexec${uniqueName()}${isWindows ? ".cmd" : ""}`;
     const isScript = job.script.length > 0;
     try {
       if (isScript) await host.createFile(file, job.script, scriptMode);
       const script = isScript ? file : job.command;
       logger.log("info", "remote exec script", { script });
-      const argv = argvOf(job, host.env["SHELL"] || "/bin/sh", script);
+      const [program = isScript && isWindows ? file : undefined, ...rest] = job.args;
+      // A shell also runs a script that has no line "#!".
+      const line = isScript ? `'${file.replaceAll("'", "'\\''")}'` : script;
+      const argv = program === undefined ? ({ line, shell: "user" } as const) : ([program, ...rest] as const);
+      if (this.#isStopped) return couldNotRun;
       const output = new OutputPieces(clock, Math.max(heartbeatMin, job.wait), (piece) => results.output(piece));
       const child = processes.start({ argv, env: {}, stdin: "none", output: (piece) => output.add(piece) });
-      void output.failed.then(() => child.signal("SIGKILL"));
+      const kill = (): void => child.signal("SIGKILL");
+      void output.failed.then(kill);
+      this.#kills.add(kill);
       const end = await child.ended;
+      this.#kills.delete(kill);
       if (end.kind === "failed") logger.log("debug", "failed to start remote exec", { error: end.error });
       const written = await output.end();
       return written ? codeOf(end) : couldNotRun;
@@ -260,13 +277,6 @@ class OutputPieces {
     this.#timer?.cancel();
     this.#timer = this.#clock.after(delay, () => void act());
   }
-}
-
-/** Both outputs of the shell go into one pipe, so that their lines stay in order. */
-function argvOf({ args }: Job, shell: string, script: string): readonly [string, ...string[]] {
-  const [program, ...rest] = args;
-  if (program !== undefined) return [program, ...rest];
-  return ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', shell, "-c", script];
 }
 
 function codeOf(end: ProcessExit): number {

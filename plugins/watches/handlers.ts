@@ -4,7 +4,7 @@
  */
 import { jsonInInsertionOrder } from "../../core/go/json-write.ts";
 import type { HttpClient, Logger, ProcessRunner } from "../../core/ports/mod.ts";
-import type { ProcessResult } from "../../core/ports/process-runner.ts";
+import type { CommandLine, ProcessResult } from "../../core/ports/process-runner.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
@@ -15,7 +15,6 @@ import type { WatchUpdate } from "./watch.ts";
 export interface HandlerDependencies {
   readonly processes?: ProcessRunner;
   readonly httpClient?: HttpClient;
-  readonly shell: string;
   readonly logger: Logger;
 }
 
@@ -41,7 +40,7 @@ export async function runHandler(
     case "program":
       return runProgram(handler.argv, handler.argv, news, ports, cancel);
     case "script":
-      return runProgram([ports.shell, "-c", handler.script], handler.script, news, ports, cancel);
+      return runProgram({ line: handler.script, shell: "user" }, handler.script, news, ports, cancel);
     case "http":
       return sendNews(handler.request, news, ports, cancel);
     default:
@@ -50,7 +49,7 @@ export async function runHandler(
 }
 
 async function runProgram(
-  argv: readonly [string, ...string[]],
+  argv: CommandLine,
   shown: string | readonly string[],
   { index, shown: state }: WatchUpdate,
   { processes, logger }: HandlerDependencies,

@@ -88,7 +88,6 @@ class ConfiguredWatches implements Lifecycle {
           logger: this.#logger.child("watch").child("watch"),
           handlers: {
             logger: this.#logger,
-            shell: runtime.host?.env["SHELL"] || "/bin/sh",
             ...(runtime.processes === undefined ? {} : { processes: runtime.processes }),
             ...(runtime.httpClient === undefined ? {} : { httpClient: runtime.httpClient }),
           },

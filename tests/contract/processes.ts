@@ -1,21 +1,51 @@
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { type AddressInfo, createServer, type Socket } from "node:net";
+import { delimiter, join } from "node:path";
 import { text, utf8 } from "../../core/types/bytes.ts";
-import type { ProcessCommand, ProcessResult } from "../../core/ports/process-runner.ts";
-import { assert, describe } from "../support/harness.ts";
+import type { CommandLine, ProcessCommand, ProcessResult } from "../../core/ports/process-runner.ts";
+import { script, scriptLine } from "../support/child-script.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
+import { temporaryFolder } from "../support/system.ts";
 import { ample, claim, type Subject } from "./subject.ts";
+
+const isWindows = process.platform === "win32";
+const noSignals = { win32: "Windows has no signals between processes" };
+const said = (result: ProcessResult): string => (result.kind === "failed" ? result.error.message : text(result.output).trim());
+
+/** A program that holds a connection for as long as it lives. */
+async function observedProgram() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const started = once(server, "connection").finally(() => server.close()) as Promise<[Socket]>;
+  const ended = started.then(([socket]) => new Promise((resolve) => socket.on("error", resolve).on("close", resolve).resume()));
+  const source = `(await import("node:net")).connect(${(server.address() as AddressInfo).port}, "127.0.0.1").resume();`;
+  return { source, started, ended };
+}
+
+/** Returns a folder with the shell script or batch file `print-args`. */
+function folderWithProgram(): string {
+  const folder = temporaryFolder();
+  const line = scriptLine("out(JSON.stringify(process.argv.slice(2))); process.exitCode = 2;");
+  // As npm does, this writes both.
+  writeFileSync(join(folder, "print-args"), `#!/bin/sh\n${line} "$@"`, { mode: 0o755 });
+  writeFileSync(join(folder, "print-args.cmd"), `@${line} %*\r\n`);
+  return folder;
+}
 
 export function processesContract(subject: Subject<"processes">): void {
   const { processes, clock } = subject.runtime;
   const run = (
-    argv: readonly [string, ...string[]],
+    argv: CommandLine,
     options: Partial<ProcessCommand> = {},
     cancel?: AbortSignal,
   ): Promise<ProcessResult> => processes.run({ argv, env: {}, timeout: ample, outputBytesMax: 4096, ...options }, cancel);
-  const shell = (script: string, options: Partial<ProcessCommand> = {}, cancel?: AbortSignal): Promise<ProcessResult> =>
-    run(["/bin/sh", "-c", script], options, cancel);
+  const runScript = (source: string, options: Partial<ProcessCommand> = {}, cancel?: AbortSignal): Promise<ProcessResult> =>
+    run(script(source), options, cancel);
 
   describe(`processes of ${subject.name}`, () => {
     claim(subject, "Processes.run returns the exit code with stdout and stderr combined", async () => {
-      const result = await shell("echo out; echo err >&2; exit 3");
+      const result = await runScript(`out("out\\n"); err("err\\n"); process.exitCode = 3;`);
       assert.equal(result.kind, "exited");
       if (result.kind !== "exited") return;
       assert.equal(result.code, 3);
@@ -24,13 +54,13 @@ export function processesContract(subject: Subject<"processes">): void {
     });
 
     claim(subject, "Processes.run returns stderr separately when errorBytesMax is set", async () => {
-      const result = await shell("echo out; echo an error >&2", { errorBytesMax: 6 });
+      const result = await runScript(`out("out\\n"); err("an error\\n");`, { errorBytesMax: 6 });
       assert.ok(result.kind === "exited" && result.errors !== undefined);
       assert.deepEqual([text(result.output), result.outputBytesTotal, text(result.errors)], ["out\n", 4, "error\n"]);
     });
 
     claim(subject, "Processes.run keeps the last outputBytesMax bytes of output and counts all of them", async () => {
-      const result = await shell("i=0; while [ $i -lt 2000 ]; do echo line $i; i=$((i+1)); done", { outputBytesMax: 20 });
+      const result = await runScript(`for (let i = 0; i < 2000; i++) out("line " + i + "\\n");`, { outputBytesMax: 20 });
       assert.equal(result.kind, "exited");
       if (result.kind !== "exited") return;
       assert.equal(text(result.output), "line 1998\nline 1999\n");
@@ -38,12 +68,12 @@ export function processesContract(subject: Subject<"processes">): void {
     });
 
     claim(subject, "Processes.run adds variables to the agent's environment and feeds stdin", async () => {
-      const result = await shell('cat; echo "$GREETING $PATH"', { env: { GREETING: "hello" }, stdin: utf8("fed ") });
+      const result = await runScript(`out(await input() + process.env.GREETING + " " + process.env.PATH + "\\n");`, { env: { GREETING: "hello" }, stdin: utf8("fed ") });
       assert.equal(result.kind === "exited" && text(result.output), `fed hello ${process.env["PATH"]}\n`);
     });
 
     claim(subject, "Processes.run gives the command EOF when there is no stdin", async () => {
-      assert.equal((await shell("cat")).kind, "exited");
+      assert.equal((await runScript("await input();")).kind, "exited");
     });
 
     claim(
@@ -52,10 +82,10 @@ export function processesContract(subject: Subject<"processes">): void {
       async () => {
         // If it were not killed, this command would run longer than any test may. So would its
         // child, which holds the output open.
-        const script = "echo begun; sleep 86400 & sleep 86400";
+        const source = `background(${JSON.stringify(script("stay();"))}); out("begun\\n"); stay();`;
         // On a slow machine, the timeout may be over before the command has printed anything.
         for (let timeout = 100, output = ""; output === ""; timeout *= 4) {
-          const result = await shell(script, { timeout });
+          const result = await runScript(source, { timeout });
           assert.ok(result.kind === "timeout");
           output = text(result.output);
           assert.ok(output === "" || output === "begun\n");
@@ -63,24 +93,87 @@ export function processesContract(subject: Subject<"processes">): void {
       },
     );
 
-    // macOS has no program `setsid`.
-    if (process.platform !== "darwin")
-      claim(subject, "Processes.run returns at the timeout although a setsid child keeps printing", async () => {
-        // The loop ends when the output is closed.
-        const result = await shell('setsid sh -c "while echo more; do sleep 0.2; done" & echo begun', { timeout: 500 });
-        assert.equal(result.kind, "timeout");
-      });
+    claim(subject, "Processes.run returns at the timeout although a detached child keeps printing", async () => {
+      // It ends when the output is closed.
+      const printer = script('process.stdout.on("error", () => process.exit()); setInterval(() => out("more"), 200);');
+      assert.equal((await runScript(`background(${JSON.stringify(printer)}, true);`, { timeout: 500 })).kind, "timeout");
+    });
+
+    claim(subject, "Processes.run ends a descendant whose parent has exited when it is cancelled", async () => {
+      const [orphan, next, cancel] = [await observedProgram(), await observedProgram(), new AbortController()];
+      const line = `${scriptLine(`background(${JSON.stringify(script(orphan.source))});`)} && ${scriptLine(next.source)}`;
+      const running = run({ line, shell: "system" }, {}, cancel.signal);
+      await Promise.all([orphan.started, next.started]);
+      cancel.abort();
+      await Promise.all([running, orphan.ended, next.ended]);
+    });
+
+    claim(subject, "Processes.start kills the programs of a shell together with it", async () => {
+      const program = await observedProgram();
+      const argv = { line: `${scriptLine(program.source)} && echo done`, shell: "system" } as const;
+      const running = processes.start({ argv, env: {}, stdin: "none", output: async () => {} });
+      await program.started;
+      running.signal("SIGKILL");
+      await Promise.all([running.ended, program.ended]);
+    });
+
+    claim(subject, "Processes.run passes a line with quotes and operators to the shell unchanged", async () => {
+      const line = `${scriptLine("out(process.argv[2]);")} "a  & b" && echo c`;
+      assert.equal(said(await run({ line, shell: "system" })), "a  & bc");
+    });
+
+    claim(subject, "Processes.run takes $SHELL for the user's shell only", async () => {
+      const before = process.env["SHELL"];
+      process.env["SHELL"] = join(folderWithProgram(), "print-args");
+      const results = (["user", "system"] as const).map((shell) => run({ line: "echo a", shell }));
+      const outputs = (await Promise.all(results)).map(said);
+      if (before === undefined) delete process.env["SHELL"];
+      else process.env["SHELL"] = before;
+      assert.deepEqual(outputs, ['["-c","echo a"]', "a"]);
+    });
+
+    claim(subject, "Processes.run finds a script in PATH, and passes each argument unchanged or refuses it", async () => {
+      const env = { PATH: folderWithProgram() + delimiter + process.env["PATH"] };
+      const args = ["a b", "", "&echo x", "a|b", "^", "(<>)", "!PATH!", "a=b;c,d", "C:\\a b\\"];
+      const result = await run(["print-args", ...args], { env });
+      assert.deepEqual([said(result), result.kind === "exited" && result.code], [JSON.stringify(args), 2]);
+      for (const unsafe of ['"&echo x', "%PATH%", "a\nb"]) {
+        const output = said(await run(["print-args", unsafe], { env }));
+        if (isWindows) assert.match(output, /cannot safely|line break/);
+        else assert.equal(output, JSON.stringify([unsafe]));
+      }
+    });
+
+    claim(subject, "Processes.run finds a program of the current folder only by its path", async () => {
+      const before = process.cwd();
+      process.chdir(folderWithProgram());
+      const results = await Promise.all([run(["print-args"]), run(["./print-args"])]);
+      process.chdir(before);
+      assert.deepEqual(results.map(({ kind }) => kind), ["failed", "exited"]);
+    });
+
+    claim(subject, "Processes.run compares the names of variables as the system does", async () => {
+      const result = await runScript("out(process.env.PATH);", { env: { path: "other" } });
+      assert.equal(said(result), isWindows ? "other" : process.env["PATH"]);
+    });
+
+    claim(subject, "Processes.start tells a program that the shell did not find from one that failed", async () => {
+      const ends = ["no-such-command-here a", "exit 1", scriptLine("process.exit(1);")].map(
+        (line) => processes.start({ argv: { line, shell: "system" }, env: {}, stdin: "none", output: async () => {} }).ended,
+      );
+      assert.deepEqual((await Promise.all(ends)).map((end) => end.kind === "exited" && end.code), [isWindows ? 9009 : 127, 1, 1]);
+    });
 
     claim(subject, "Processes.run fails with `context canceled` when it is cancelled", async () => {
       const controller = new AbortController();
-      const running = shell("sleep 86400", { timeout: 2 * ample }, controller.signal);
+      const running = runScript("stay();", { timeout: 2 * ample }, controller.signal);
       controller.abort();
       const result = await running;
       assert.equal(result.kind === "failed" && result.error.message, "context canceled");
     });
 
-    claim(subject, "Processes.run reports the signal that ended the command", async () => {
-      const result = await shell("kill -TERM $$");
+    itExceptOn(noSignals, "Processes.run reports the signal that ended the command", async () => {
+      const result = await run(["/bin/sh", "-c", "kill -TERM $$"]);
       assert.equal(result.kind === "signalled" && result.signal, "SIGTERM");
     });
 
@@ -92,11 +185,13 @@ export function processesContract(subject: Subject<"processes">): void {
       );
       const missing = await run(["/no/such/file"]);
       assert.equal(missing.kind === "failed" && missing.error.message, "fork/exec /no/such/file: no such file or directory");
-      const forbidden = await run(["/etc/passwd"]);
-      assert.equal(forbidden.kind === "failed" && forbidden.error.message, "fork/exec /etc/passwd: permission denied");
+      const file = join(temporaryFolder(), "check.ps1");
+      writeFileSync(file, "");
+      const message = said(await run([file]));
+      assert.ok(message.startsWith(`fork/exec ${file}: ${isWindows ? "not an .exe" : "permission denied"}`), message);
     });
 
-    claim(subject, "Processes.start streams stdout and stderr, delivers a signal and reports the exit code", async () => {
+    itExceptOn(noSignals, "Processes.start streams stdout and stderr, delivers a signal and reports the exit code", async () => {
       const printed: string[] = [];
       let first = (): void => {};
       const begun = new Promise<void>((resolve) => {
@@ -107,7 +202,7 @@ export function processesContract(subject: Subject<"processes">): void {
         first();
       };
       // The command ends when it receives SIGTERM, which is sent after its first line has arrived.
-      const argv = ["/bin/sh", "-c", 'trap "echo $NAME >&2; exit 3" TERM; echo ready; while :; do sleep 0.05; done'] as const;
+      const argv = script('process.on("SIGTERM", () => { console.error(process.env.NAME); process.exit(3); }); out("ready\\n"); stay();');
       const running = processes.start({ argv, env: { NAME: "told" }, stdin: "none", output });
       await begun;
       assert.equal(printed.join(""), "ready\n");
@@ -128,13 +223,13 @@ export function processesContract(subject: Subject<"processes">): void {
         await new Promise<void>((resolve) => void clock.after(1, resolve));
         open--;
       };
-      const argv = ["/bin/sh", "-c", "head -c 1000000 /dev/zero"] as const;
+      const argv = script("out(new Uint8Array(1_000_000));");
       const { ended } = processes.start({ argv, env: {}, stdin: "none", output });
       assert.deepEqual(await ended, { kind: "exited", code: 0 });
       assert.deepEqual([together, bytes], [1, 1_000_000]);
     });
 
-    claim(subject, "Processes.start reports the signal that ended the command", async () => {
+    itExceptOn(noSignals, "Processes.start reports the signal that ended the command", async () => {
       const argv = ["/bin/sh", "-c", "kill -9 $$"] as const;
       const { ended } = processes.start({ argv, env: {}, stdin: "none", output: async () => {} });
       assert.deepEqual(await ended, { kind: "signalled", signal: "SIGKILL" });

@@ -5,7 +5,7 @@ import { fetchContainerCredentials, fetchInstanceCredentials } from "./aws-metad
 import { currentProfileName, type Profile, readProfile } from "./aws-profiles.ts";
 import { type FormFields, throwConfigError } from "./cloud.ts";
 import { jsonValueAtPath, textAt } from "./fields.ts";
-import { rethrowWithHint, runCredentialProcess, isWindows, readText, firstEnv } from "./environment.ts";
+import { rethrowWithHint, runCredentialProcess, readText, firstEnv } from "./environment.ts";
 
 const chainedProfilesMax = 8;
 
@@ -67,7 +67,7 @@ async function fromSettings(caller: AwsContext, profile: Profile): Promise<AwsCr
       'single sign-on is not supported. Use a profile whose credential_process is "aws configure export-credentials --profile NAME"',
     );
   if (line === undefined) return undefined;
-  const argv = isWindows(caller) ? (["cmd.exe", "/C", line] as const) : (["sh", "-c", line] as const);
+  const argv = { line, shell: "system" } as const;
   return credentialsIn(await runCredentialProcess(caller, "credential_process", { argv, env: {} }), "credential_process");
 }
 

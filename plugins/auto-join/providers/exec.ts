@@ -21,7 +21,7 @@ export const provider: DiscoveryProvider = {
 The command prints HOST or HOST:PORT, separated by white space or commas, and exits with 0.
 Its environment has CONSUL_JOIN_POOL (lan or wan), and in an agent also CONSUL_JOIN_DATACENTER
 and CONSUL_JOIN_NODE.`,
-  keys: { command: { help: "A command line for /bin/sh, in double quotes if it has spaces.", required: true } },
+  keys: { command: { help: "A command line for /bin/sh or cmd, in double quotes if it has spaces.", required: true } },
 
   async discover({ command = "" }, signal, { runtime, pool, agent }) {
     const env = {
@@ -30,7 +30,7 @@ and CONSUL_JOIN_NODE.`,
     };
     // Not $SHELL: the account of a service has nologin there.
     const result = await requireCapability(runtime, "processes").run(
-      { argv: ["/bin/sh", "-c", command], env, timeout: runTimeMax, outputBytesMax: listBytesMax, errorBytesMax },
+      { argv: { line: command, shell: "system" }, env, timeout: runTimeMax, outputBytesMax: listBytesMax, errorBytesMax },
       signal,
     );
     if (result.kind === "exited" && result.code === 0 && result.outputBytesTotal <= listBytesMax)

@@ -22,7 +22,7 @@ import { fieldsOf } from "../api/fields.ts";
 const flags = {
   ...filterFlags,
   prefix: { kind: "string", initial: "_rexec", help: "Prefix of the KV store for the job and its results." },
-  shell: { kind: "bool", initial: true, help: "Run the command by a shell ($SHELL, or /bin/sh) on each node." },
+  shell: { kind: "bool", initial: true, help: "Run the command by a shell ($SHELL, /bin/sh or cmd) on each node." },
   verbose: switchFlag("Print each step."),
   wait: {
     kind: "duration",

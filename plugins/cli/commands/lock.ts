@@ -32,7 +32,7 @@ const flags = {
   n: { kind: "int", initial: 1, help: "How many may hold it at a time. More than 1 makes it a semaphore." },
   name: textFlag("Name of the session. Default: made from the child and the prefix."),
   "pass-stdin": switchFlag("Give the child our standard input."),
-  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
+  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline." },
   timeout: { kind: "duration", initial: 0, help: "Give up when it is not held after so long. Default: wait forever." },
   try: { kind: "duration", initial: 0, help: "The old name of -timeout, which wins." },
   verbose: switchFlag("Print each step."),
@@ -46,7 +46,7 @@ Waits for the lock at a prefix of the KV store, runs the child with CONSUL_LOCK_
 CONSUL_LOCK_FENCE is a number that is greater for each later holder.
 
 When the child ends, the lock is lost, or we are interrupted or killed, the child's process group gets SIGTERM, and within 5 seconds SIGKILL.
-After a lost lock, the exit code is 1.
+On Windows it is killed at once. After a lost lock, or if the child cannot be started, the exit code is 1.
 
 With -n, that many may hold it at the same time; all who compete for one prefix have to say the same number.`,
   examples: [
@@ -60,6 +60,8 @@ With -n, that many may hold it at the same time; all who compete for one prefix 
 type LockCall = Call<typeof flags>;
 
 const childFailed = 2;
+/** With these codes, sh and cmd say that they could not find or start a program. */
+const notStartedCodes = [126, 127, 9009];
 
 async function run(call: LockCall): Promise<number> {
   const { context, flags, args } = call;
@@ -145,7 +147,7 @@ async function hold(
   const { end, lost } = await runWithLock(
     { ...acquisition, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
     {
-      argv: childArgv(context, flags.shell, words),
+      argv: childArgv(flags.shell, words),
       env: { CONSUL_LOCK_HELD: "true", CONSUL_LOCK_FENCE: String(fence) },
       stdin: flags["pass-stdin"] ? "inherit" : "none",
     },
@@ -160,7 +162,8 @@ async function hold(
   await acquisition.session.destroy();
   const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, sessionTtlDefault, acquisition.lockable.cleanUp()));
   log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
-  return error !== undefined && flags["child-exit-code"] ? childFailed : 0;
+  if (error !== undefined && flags["child-exit-code"]) return childFailed;
+  return end.kind === "failed" || (end.kind === "exited" && notStartedCodes.includes(end.code)) ? 1 : 0;
 }
 
 /** Spares others the wait for whatever the session may still hold, if the agent answers. */

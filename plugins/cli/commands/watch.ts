@@ -8,7 +8,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
-import type { ProcessResult } from "../../../core/ports/process-runner.ts";
+import type { CommandLine, ProcessResult } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -33,7 +33,7 @@ const flags = {
   passingonly: textFlag("With -type=service: true for only instances whose checks all pass. Consul wants the word, too."),
   prefix: textFlag("With -type=keyprefix or changes: the prefix."),
   service: textFlag("With -type=service, checks or changes: the service."),
-  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, or /bin/sh), so that it may be a pipeline." },
+  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline." },
   state: textFlag("With -type=checks: only those in this state: passing, warning or critical."),
   tag: { kind: "list", help: "With -type=service: only instances with this tag. May be given several times." },
   type: textFlag("What to watch: key, keyprefix, services, nodes, service, checks, event or changes."),
@@ -77,7 +77,7 @@ async function run(call: WatchCall): Promise<number> {
   const { context } = call;
   const watch = watchOf(call);
   const [program, ...rest] = call.args;
-  const argv = program === undefined ? undefined : childArgv(call.context, call.flags.shell, [program, ...rest]);
+  const argv = program === undefined ? undefined : childArgv(call.flags.shell, [program, ...rest]);
   const api = await openApi(call);
   // This finds a wrong address at once, instead of retrying forever. It needs no permission.
   await orFail("Error querying Consul agent", api.getJson("/v1/status/leader"));
@@ -172,7 +172,7 @@ function childEnvironment({ flags, given }: WatchCall): Record<string, string> {
 
 async function runChild(
   context: CliContext,
-  argv: readonly [string, ...string[]],
+  argv: CommandLine,
   env: Readonly<Record<string, string>>,
   shown: ExactJson,
   cancel: Cancel,

@@ -62,7 +62,7 @@ export async function runWithLock(
   return { end: await child.ended, lost: lost.aborted ? String(lost.reason) : undefined };
 }
 
-/** Without process groups, only the child itself can be stopped, and only by this process. */
+/** Without a watchdog, the child goes on while this process is suspended. */
 function startGroup(processes: ProcessRunner, command: ProcessGroupCommand): RunningProcessGroup {
   if (processes.startGroup !== undefined) return processes.startGroup(command);
   const child = processes.start({ ...command, output: "inherit" });

@@ -11,7 +11,7 @@
  */
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
+import type { CommandLine, ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { Pipe } from "./pipe.ts";
 import { interrupted, type Process, type Program } from "./program.ts";
@@ -24,7 +24,7 @@ import { assignment, tools } from "./tools.ts";
 
 export const programs: ReadonlyMap<string, Program> = new Map(
   Object.entries<Program>({
-    consul: (args, process) => consul(args, process, childrenOf(process, execute)),
+    consul: (args, process) => consul(args, process, childrenOf(process)),
     curl,
     dig,
     ...agentPrograms,
@@ -70,8 +70,9 @@ async function runStage({ words, redirects }: Stage, process: Process, isPiped: 
   return [code, emptyBytes];
 }
 
-async function execute([name = "", ...args]: readonly string[], process: Process): Promise<number> {
-  if (name === "/bin/sh" && args[0] === "-c") return runScript(args[1] ?? "", process);
+async function execute(argv: readonly string[] | CommandLine, process: Process): Promise<number> {
+  if ("line" in argv) return runScript(argv.line, process);
+  const [name = "", ...args] = argv;
   const program = programs.get(name);
   if (program === undefined) {
     process.stderr(`${name}: command not found. "help" lists the commands.\n`);
@@ -89,10 +90,10 @@ async function execute([name = "", ...args]: readonly string[], process: Process
 let lastPid = 1;
 
 /**
- * Lets `consul lock` and `consul watch` run the shell's programs as their handlers. `execute` takes
- * a program's name and its arguments. Started children write to the terminal.
+ * Lets `consul lock` and `consul watch` run the shell's programs as their handlers.
+ * Started children write to the terminal.
  */
-function childrenOf(parent: Process, execute: Program): ProcessRunner {
+function childrenOf(parent: Process): ProcessRunner {
   return {
     async run({ argv, env, stdin = emptyBytes, timeout, outputBytesMax }, cancel) {
       const stop = new AbortController();

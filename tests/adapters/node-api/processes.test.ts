@@ -2,11 +2,11 @@
 import { createProcesses } from "../../../adapters/node-api/processes.ts";
 import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
 import { text } from "../../../core/types/bytes.ts";
+import { script } from "../../support/child-script.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-const shell = (script: string) => ["/bin/sh", "-c", script] as const;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Waits until the process no longer exists in the system, so that its end has been seen here. */
@@ -34,7 +34,7 @@ describe("output after the end of a command", () => {
     });
     let bytes = 0;
     const running = createProcesses(clock, new ExhaustionRetrier(clock, silent)).start({
-      argv: shell("printf first; head -c 100000 /dev/zero"),
+      argv: script('out("first"); out(new Uint8Array(100_000));'),
       env: {},
       stdin: "none",
       output: async (piece) => {
@@ -56,7 +56,7 @@ describe("output after the end of a command", () => {
     const clock = new VirtualClock();
     let printed = "";
     const running = createProcesses(clock, new ExhaustionRetrier(clock, silent)).start({
-      argv: shell("sleep 86400 & echo $!"),
+      argv: script(`out(background(${JSON.stringify(script("stay();"))}).pid + "\\n");`),
       env: {},
       stdin: "none",
       output: async (piece) => {

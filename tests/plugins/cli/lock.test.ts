@@ -131,7 +131,7 @@ describe("consul lock", () => {
     const { children, state } = lock(agent, "jobs/nightly", "./job", "now");
     await quiet();
     const child = only(children);
-    assert.deepEqual(child.command.argv, ["/bin/sh", "-c", "./job now"]);
+    assert.deepEqual(child.command.argv, { line: "./job now", shell: "user" });
     assert.equal(child.command.env["CONSUL_LOCK_HELD"], "true");
     assert.deepEqual(await keysOf(agent), ["jobs/nightly/.lock"]);
     child.end(done);
@@ -349,6 +349,19 @@ describe("consul lock", () => {
     await quiet();
     assert.equal(renewals(), 1);
   });
+
+  for (const end of [
+    { kind: "failed", error: new Error("missing") } as const,
+    ...[126, 127, 9009].map((code) => ({ kind: "exited", code }) as const),
+  ])
+    it(`consul lock releases the lock and exits with 1 if its child did not run: ${"code" in end ? end.code : end.kind}`, async () => {
+      const agent = await createAgentUnderTest();
+      const { children, state } = lock(agent, "a", "x");
+      await quiet();
+      only(children).end(end);
+      await quiet();
+      assert.deepEqual([state.code, await keysOf(agent)], [1, []]);
+    });
 
   for (const [words, code, told] of [
     [["-child-exit-code", "a", "x"], 2, "Error running handler: exit status 3\n"],

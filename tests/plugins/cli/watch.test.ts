@@ -75,12 +75,12 @@ describe("consul watch", () => {
       children.map(({ argv, env, stdin }) => [argv, env["CONSUL_INDEX"], text(stdin as Uint8Array)]),
       [
         [
-          ["/bin/sh", "-c", "./go now"],
+          { line: "./go now", shell: "user" },
           "5",
           '{"Key":"a","CreateIndex":0,"ModifyIndex":5,"LockIndex":0,"Flags":0,"Value":"MQ==","Session":""}\n',
         ],
         [
-          ["/bin/sh", "-c", "./go now"],
+          { line: "./go now", shell: "user" },
           "7",
           '{"Key":"a","CreateIndex":0,"ModifyIndex":7,"LockIndex":0,"Flags":0,"Value":"Mg==","Session":""}\n',
         ],

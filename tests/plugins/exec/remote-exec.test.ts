@@ -13,7 +13,7 @@ import { settle, VirtualClock } from "../../support/virtual-clock.ts";
  */
 function createExec(job: object | string | undefined) {
   const clock = new VirtualClock();
-  const host = new FakeHost({ env: { SHELL: "/bin/zsh" } });
+  const host = new FakeHost({});
   const written: string[] = [];
   const reads: string[] = [];
   const lines: string[] = [];
@@ -83,7 +83,7 @@ describe("remote execution", () => {
     exec.handle(execEvent());
     await quiet();
     assert.deepEqual(written, ["_rexec/s1/n1/ack="]);
-    assert.deepEqual(started[0]?.argv.slice(-3), ["/bin/zsh", "-c", "uptime | cut -c1"]);
+    assert.deepEqual(started[0]?.argv, { line: "uptime | cut -c1", shell: "user" });
     void print("up 3 days\n");
     end({ kind: "exited", code: 3 });
     await quiet();
@@ -114,8 +114,8 @@ describe("remote execution", () => {
     const { exec, started, host, end } = createExec({ Script: btoa("echo hi\n"), Wait: second });
     exec.handle(execEvent());
     await quiet();
-    const file = started[0]?.argv.at(-1) as string;
-    assert.equal(file, "/tmp/rexec-unique");
+    const file = "/tmp/rexec-unique";
+    assert.deepEqual(started[0]?.argv, { line: `'${file}'`, shell: "user" });
     assert.equal(text(await host.readFile(file)), "echo hi\n");
     end({ kind: "exited", code: 0 });
     await quiet();
@@ -195,6 +195,16 @@ describe("remote execution", () => {
     await quiet();
     assert.deepEqual(reads, []);
     assert.ok(lines.includes("error failed to decode remote exec event"));
+  });
+
+  it("remote exec kills its jobs when it stops, and starts no further one", async () => {
+    const { exec, started, signals } = createExec({ Command: "sleep", Wait: second });
+    exec.handle(execEvent());
+    await quiet();
+    exec.handle(execEvent());
+    exec.stop();
+    await quiet();
+    assert.deepEqual([started.length, signals], [1, ["SIGKILL"]]);
   });
 
   it("remote exec runs at most 64 jobs at a time", async () => {

@@ -61,7 +61,7 @@ class Scene {
     return {
       clock: this.clock,
       logger: this.#logger(""),
-      host: { env: { SHELL: "/bin/test-shell" } },
+      host: { env: {} },
       processes: {
         run: (command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult> => {
           this.commands.push({ command, cancel });
@@ -160,7 +160,7 @@ describe("configured watches", () => {
 
   it("a watch's `handler` field runs in a shell and logs a deprecation warning", async () => {
     const scene = await started({ type: "key", key: "a", handler: "cat | wc" });
-    assert.deepEqual(scene.commands[0]?.command.argv, ["/bin/test-shell", "-c", "cat | wc"]);
+    assert.deepEqual(scene.commands[0]?.command.argv, { line: "cat | wc", shell: "user" });
     assert.match(scene.log[0] as string, /^warn agent: The 'handler' field in watches has been deprecated/);
     await scene.host.stop(500);
   });
@@ -224,7 +224,7 @@ describe("configured watches", () => {
     await settle();
     await scene.change();
     assert.deepEqual(
-      scene.commands.map(({ command }) => command.argv[0]),
+      scene.commands.map(({ command }) => (command.argv as readonly string[])[0]),
       ["./go", "./other", "./other"],
     );
     await scene.host.stop(500);

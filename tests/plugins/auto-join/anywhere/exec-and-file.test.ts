@@ -2,43 +2,46 @@ import { renameSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { scriptLine } from "../../../support/child-script.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { waitFor } from "../../../support/wait-limit.ts";
-import { run, temporaryFolder } from "../../../support/system.ts";
+import { temporaryFolder } from "../../../support/system.ts";
 import { find, play, threeJoin, together } from "./scene.ts";
 
 const folder = temporaryFolder();
+const isWindows = process.platform === "win32";
 const exec = (command: string): string => `provider=exec command=${JSON.stringify(command)}`;
+const withoutFork = (source: string): string => (isWindows ? "" : "exec ") + scriptLine(source);
 
 describe("provider=exec", () => {
   play("provider=exec joins three agents and passes the pool and datacenter to the command", (scene) =>
-    threeJoin(scene, async (port) => exec(`[ $CONSUL_JOIN_POOL.$CONSUL_JOIN_DATACENTER = lan.dc1 ] && echo 127.0.0.1:${port}`)),
+    threeJoin(scene, async (port) => exec(scriptLine(`if (process.env.CONSUL_JOIN_POOL + process.env.CONSUL_JOIN_DATACENTER === "landc1") out("127.0.0.1:${port}");`))),
   );
 
   it("provider=exec reads addresses only from standard output", async () => {
-    assert.deepEqual(await find(exec("echo warning >&2; printf 'a:1 b,c\\r\\n[::1]:2'")), ["[::1]:2", "a:1", "b", "c"]);
+    assert.deepEqual(await find(exec(scriptLine('err("warning"); out("a:1 b,c\\r\\n[::1]:2");'))), ["[::1]:2", "a:1", "b", "c"]);
   });
 
   for (const [command, error] of [
-    ["echo a; echo no credentials >&2; exit 3", /exited with 3: no credentials$/],
-    ["/no/such/program", /exited with 127/],
-    ["echo a; kill -9 $$", /ended by SIGKILL/],
-    ["yes 10.0.0.1 | head -n 1000000", /printed more than 262144 bytes/],
-    ["printf '\\377\\033[2J'", /are not HOST/],
-    ["cat", /found no addresses/],
+    ['out("a"); err("no credentials"); process.exitCode = 3;', /exited with 3: no credentials$/],
+    ['out("a"); process.kill(process.pid, "SIGKILL");', isWindows ? /exited with 1/ : /ended by SIGKILL/],
+    ['out("10.0.0.1 ".repeat(100_000));', /printed more than 262144 bytes/],
+    ["out(Uint8Array.of(255, 27, 91, 50, 74));", /are not HOST/],
+    ["out(await input());", /found no addresses/],
   ] as const)
-    it(`provider=exec reports an error for the command ${command}`, () => assert.rejects(find(exec(command)), error));
+    it(`provider=exec reports an error for the program ${command}`, () => assert.rejects(find(exec(withoutFork(command))), error));
+
+  it("provider=exec reports a missing program", () => assert.rejects(find(exec("no-such-program")), /exited with \d+: .*no-such-program/));
 
   it("provider=exec kills a hanging command when discovery is cancelled", async () => {
     const [path, cancel] = [join(folder, "pid"), new CancelSource()];
-    const ended = assert.rejects(find(exec(`echo $$ >${path}; exec sleep 600`), "lan", cancel), /cancel/);
+    const source = `(await import("node:fs")).writeFileSync(${JSON.stringify(path)}, String(process.pid)); stay();`;
+    const ended = assert.rejects(find(exec(withoutFork(source)), "lan", cancel), /cancel/);
     const pid = await waitFor(() => readFile(path, "utf8").catch(() => ""), Boolean);
     cancel.abort();
     await ended;
-    await waitFor(
-      () => run("sh", ["-c", `kill -0 ${pid}`]),
-      ({ code }) => code !== 0,
-    );
+    const probe = async () => process.kill(Number(pid), 0);
+    await waitFor(() => probe().catch(() => false), (runs) => !runs);
   });
 });
 

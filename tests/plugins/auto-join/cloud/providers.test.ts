@@ -1,5 +1,6 @@
 /** The credentials and the selection of each cloud's provider. */
 import type { StringMap } from "../../../../core/types/json.ts";
+import { script, scriptLine } from "../../../support/child-script.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { awsApis, ec2, imds, readerKeys, temporary } from "./aws.ts";
 import { azureApis, clientKeys } from "./azure.ts";
@@ -105,7 +106,7 @@ describe("provider=aws credentials", () => {
   itGives(
     "provider=aws runs a profile's credential_process",
     entry,
-    profile(`credential_process = echo '${JSON.stringify(temporary)}'`),
+    profile(`credential_process = ${scriptLine(`out('${JSON.stringify(temporary)}');`)} --json`),
   );
   itGives(
     "provider=aws rejects an SSO profile and suggests export-credentials",
@@ -315,17 +316,20 @@ describe("k8s", () => {
     env: { KUBECONFIG: "/none:/empty:/first:/me/.kube/config" },
   });
   const env = [{ name: "ANSWER", value: JSON.stringify({ status: { token: validToken } }) }];
-  const program = (line: string) => user({ exec: { command: "sh", args: ["-c", line], env } });
+  const program = (source: string) => {
+const [command, ...args] = script(source);
+return user({ exec: { command, args, env } });
+};
   itGives(
     "provider=k8s runs an exec credential plugin",
     consulPods,
-    program('echo $KUBERNETES_EXEC_INFO | grep ExecCredential >&2 && echo "$ANSWER"'),
+    program('if (process.env.KUBERNETES_EXEC_INFO.includes("ExecCredential")) { err("note"); out(process.env.ANSWER); }'),
   );
   itGives(
     "provider=k8s quotes only the standard error of a failed credential plugin",
     "k8s",
-    program("echo secret; echo log in >&2; exit 3"),
-    /sh ended with code 3: log in$/,
+    program('out("secret"); err("log in"); process.exitCode = 3;'),
+    / ended with code 3: log in$/,
   );
 });
 

@@ -1,0 +1,81 @@
+/** Starts a program so that it can be ended together with all that it starts. */
+import type { ChildProcess, IOType } from "node:child_process";
+import type { RunningCommand } from "../../core/ports/process-runner.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { openLibrary } from "./c-library.ts";
+import { inSystem32, type Invocation } from "./invocation.ts";
+import { isGranted } from "./permissions.ts";
+import { signalGroup } from "./process-group.ts";
+
+const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
+
+export interface ProcessTree {
+  readonly child: ChildProcess;
+  /** Does nothing after the child's event "close". */
+  readonly signal: RunningCommand["signal"];
+}
+
+const taskkillTimeout = 5_000;
+
+export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: Invocation, stdio: IOType[]): ProcessTree {
+  const isWindows = process.platform === "win32";
+  // The library is opened first, because the job misses what the child starts before it joins.
+  const kernel = isWindows ? openKernel() : undefined;
+  // On Windows, `detached` means no console, without which PowerShell exits with 0 at once. A
+  // hidden console keeps our Ctrl-C from the child, as a process group does.
+  const child = childProcess().spawn(file, args, { ...options, stdio, detached: !isWindows, windowsHide: !stdio.includes("inherit") });
+  let isOver = child.pid === undefined;
+  child.once("close", () => (isOver = true));
+  const killJob = kernel && !isOver ? assignToJob(kernel, child) : undefined;
+  const send: ProcessTree["signal"] = isWindows ? (killJob ?? (() => taskkill(child))) : (name) => signalGroup(child, name);
+  return { child, signal: (name) => void (isOver || send(name)) };
+}
+
+/** Without a job object, only descendants whose parents still run can be found. */
+function taskkill(child: ChildProcess): void {
+  if (child.exitCode !== null || child.signalCode !== null) return;
+  const options = { timeout: taskkillTimeout, windowsHide: true };
+  childProcess().execFile(inSystem32("taskkill.exe"), ["/F", "/T", "/PID", String(child.pid)], options, () => child.kill());
+}
+
+const signatures = {
+  CreateJobObjectW: { parameters: ["usize", "usize"], result: "usize" },
+  OpenProcess: { parameters: ["u32", "i32", "u32"], result: "usize" },
+  AssignProcessToJobObject: { parameters: ["usize", "usize"], result: "i32" },
+  SetInformationJobObject: { parameters: ["usize", "i32", "buffer", "u32"], result: "i32" },
+  TerminateJobObject: { parameters: ["usize", "u32"], result: "i32" },
+  CloseHandle: { parameters: ["usize"], result: "i32" },
+} as const;
+type Kernel = Record<keyof typeof signatures, (...args: unknown[]) => number | bigint>;
+let opened: { readonly kernel?: Kernel } | undefined;
+
+function openKernel(): Kernel | undefined {
+  try {
+    opened ??= isGranted({ name: "ffi" }) ? { kernel: openLibrary<Kernel>("kernel32.dll", signatures) } : {};
+  } catch {
+    opened = {}; // Node without koffi
+  }
+  return opened.kernel;
+}
+
+const setQuotaAndTerminate = 0x101;
+const killOnJobClose = 0x2000;
+/** JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in words of 32 bits. */
+const limits = { class: 9, words: 36, flagsAt: 4 };
+
+/** Returns the function that kills the job. Windows kills it, too, if this process dies. */
+function assignToJob(kernel: Kernel, child: ChildProcess): (() => void) | undefined {
+  const job = kernel.CreateJobObjectW(0, 0);
+  const handle = kernel.OpenProcess(setQuotaAndTerminate, 0, child.pid);
+  const isAssigned = kernel.AssignProcessToJobObject(job, handle) !== 0;
+  kernel.CloseHandle(handle);
+  const setFlags = (flags: number): unknown =>
+    kernel.SetInformationJobObject(job, limits.class, new Uint32Array(limits.words).with(limits.flagsAt, flags), limits.words * 4);
+  setFlags(killOnJobClose);
+  child.once("close", () => {
+    // A command that has ended by itself may leave programs running, as on Unix.
+    setFlags(0);
+    kernel.CloseHandle(job);
+  });
+  return isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined;
+}
