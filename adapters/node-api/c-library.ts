@@ -1,11 +1,11 @@
 /**
- * Functions of Linux's C library, for the few things that no runtime offers. Bun and Deno call them
+ * Functions of the system's libraries, for the few things that no runtime offers. Bun and Deno call them
  * by their own means, and Node through the library koffi.
  */
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { createRequire, isBuiltin } from "node:module";
 import { lazyBuiltin } from "./builtin.ts";
-import { type CFunctions, type CLibrary, type CType, signatures } from "./c-signatures.ts";
+import { type CFunctions, type CLibrary, type CType, type Signature, signatures } from "./c-signatures.ts";
 
 let opened: CLibrary | undefined;
 
@@ -21,11 +21,11 @@ export function cLibrary(): CLibrary {
 
 /** The name of glibc. musl answers to it, too. */
 const file = "libc.so.6";
-const wanted = { ...signatures, __errno_location: { parameters: [], result: "pointer" } };
+const wanted = { ...signatures, __errno_location: { parameters: [], result: "pointer" } } as const;
 
 /** The foreign function interfaces of Bun and Deno. No installed package declares their types. */
 interface Ffi {
-  dlopen(file: string, symbols: object): { readonly symbols: CFunctions & { __errno_location(): unknown } };
+  dlopen<Functions>(file: string, symbols: object): { readonly symbols: Functions };
 }
 
 interface BunFfi extends Ffi {
@@ -36,17 +36,32 @@ interface DenoFfi extends Ffi {
   readonly UnsafePointerView: new (pointer: unknown) => { getInt32(): number };
 }
 
+/** Throws if the runtime cannot call native code. `null` is the C library of Linux. */
+export function openLibrary<Functions>(library: string | null, table: Readonly<Record<string, Signature>>): Functions {
+  const each = (convert: (signature: Signature, name: string) => unknown): object =>
+    Object.fromEntries(Object.entries(table).map(([name, signature]) => [name, convert(signature, name)]));
+  if ("Deno" in globalThis) return denoFfi().dlopen<Functions>(library ?? file, table).symbols;
+  const forBun = ({ parameters, result }: Signature): object => ({ args: parameters, returns: result });
+  if ("Bun" in globalThis) return bunFfi().dlopen<Functions>(library ?? file, each(forBun)).symbols;
+  const loaded = koffi().load(library);
+  const namesOf = (types: readonly CType[]): string[] => types.map((type) => inC[type]);
+  return each(({ parameters, result }, name) => loaded.func(name, inC[result], namesOf(parameters))) as Functions;
+}
+
+type WithErrno = CFunctions & { __errno_location(): unknown };
+const bunFfi = lazyBuiltin<BunFfi>("bun:ffi");
+const denoFfi = (): DenoFfi => (globalThis as unknown as { readonly Deno: DenoFfi }).Deno;
+
 function openOnBun(): CLibrary {
-  const { dlopen, read } = lazyBuiltin<BunFfi>("bun:ffi")();
-  const renamed = Object.entries(wanted).map(([name, { parameters, result }]) => [name, { args: parameters, returns: result }]);
-  const { symbols } = dlopen(file, Object.fromEntries(renamed));
+  const { read } = bunFfi();
+  const symbols = openLibrary<WithErrno>(null, wanted);
   const errnoAt = symbols.__errno_location();
   return { ...symbols, errno: () => read.i32(errnoAt) };
 }
 
 function openOnDeno(): CLibrary {
-  const { dlopen, UnsafePointerView } = (globalThis as unknown as { readonly Deno: DenoFfi }).Deno;
-  const { symbols } = dlopen(file, wanted);
+  const { UnsafePointerView } = denoFfi();
+  const symbols = openLibrary<WithErrno>(null, wanted);
   const errnoAt = new UnsafePointerView(symbols.__errno_location());
   return { ...symbols, errno: () => errnoAt.getInt32() };
 }
@@ -68,13 +83,14 @@ const inC: Readonly<Record<CType, string>> = {
 };
 
 function openWithKoffi(): CLibrary {
-  const koffi = isBuiltin("node:sea") && sea().isSea() ? embeddedKoffi() : installedKoffi();
-  const library = koffi.load(null);
-  const functions = Object.entries(signatures).map(([name, { parameters, result }]) => [
-    name,
-    library.func(`${inC[result]} ${name}(${parameters.map((type) => inC[type]).join(", ")})`),
-  ]);
-  return { ...Object.fromEntries(functions), errno: () => koffi.errno() };
+  return { ...openLibrary<CFunctions>(null, signatures), errno: () => koffi().errno() };
+}
+
+let loadedKoffi: Koffi | undefined;
+
+function koffi(): Koffi {
+  loadedKoffi ??= isBuiltin("node:sea") && sea().isSea() ? embeddedKoffi() : installedKoffi();
+  return loadedKoffi;
 }
 
 function installedKoffi(): Koffi {

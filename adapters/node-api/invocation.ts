@@ -5,6 +5,7 @@
 import type { CommandLine } from "../../core/ports/process-runner.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, ifReadable } from "./permissions.ts";
+import { windowsProgram } from "./system-program.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const paths = lazyBuiltin<typeof import("node:path")>("node:path");
@@ -39,15 +40,13 @@ export function programOf(command: CommandLine): string {
   if (!("line" in command)) return command[0];
   const chosen = command.shell === "user" && grantedEnvironment()["SHELL"];
   if (process.platform !== "win32") return chosen || "/bin/sh";
-  return (chosen && !chosen.startsWith("/") && findProgram(chosen, process.env)) || inSystem32("cmd.exe");
+  return (chosen && !chosen.startsWith("/") && findProgram(chosen, process.env)) || windowsProgram("cmd");
 }
-
-export const inSystem32 = (name: string): string => `${grantedEnvironment()["SystemRoot"] ?? "C:\\Windows"}\\System32\\${name}`;
 
 /** The flags override the registry's settings, and /s takes off only the outer quotes. */
 function byCmd(line: string, env: Environment): Invocation {
   if (/[\r\n]/.test(line)) throw new Error("cmd would drop all after a line break. Pass that text in a file");
-  return { argv: [inSystem32("cmd.exe"), "/d", "/e:on", "/v:off", "/s", "/c", `"${line}"`], env, windowsVerbatimArguments: true };
+  return { argv: [windowsProgram("cmd"), "/d", "/e:on", "/v:off", "/s", "/c", `"${line}"`], env, windowsVerbatimArguments: true };
 }
 
 /** cmd expands %NAME% even in quotes, and a quote ends them once the batch file writes "%~1". */

@@ -3,9 +3,10 @@ import type { ChildProcess, IOType } from "node:child_process";
 import type { RunningCommand } from "../../core/ports/process-runner.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { openLibrary } from "./c-library.ts";
-import { inSystem32, type Invocation } from "./invocation.ts";
+import type { Invocation } from "./invocation.ts";
 import { isGranted } from "./permissions.ts";
 import { signalGroup } from "./process-group.ts";
+import { outputOf, windowsProgram } from "./system-program.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -14,8 +15,6 @@ export interface ProcessTree {
   /** Does nothing after the child's event "close". */
   readonly signal: RunningCommand["signal"];
 }
-
-const taskkillTimeout = 5_000;
 
 export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: Invocation, stdio: IOType[]): ProcessTree {
   const isWindows = process.platform === "win32";
@@ -34,8 +33,7 @@ export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: I
 /** Without a job object, only descendants whose parents still run can be found. */
 function taskkill(child: ChildProcess): void {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  const options = { timeout: taskkillTimeout, windowsHide: true };
-  childProcess().execFile(inSystem32("taskkill.exe"), ["/F", "/T", "/PID", String(child.pid)], options, () => child.kill());
+  void outputOf(windowsProgram("taskkill"), ["/F", "/T", "/PID", String(child.pid)]).then(() => child.kill());
 }
 
 const signatures = {
