@@ -22,13 +22,16 @@ export function updateSignalListeners(lifecycle: Lifecycle): void {
   } else if (!current) lifecycles.delete(lifecycle);
   if (wasListening === lifecycles.size > 0) return;
   for (const remove of removers) remove();
-  removers = wasListening || !globalThis.process ? [] : ["SIGINT", ...terminationEvents()].map((name) => listenTo(name, onSignal));
+  removers =
+    wasListening || !globalThis.process ? [] : ["SIGINT", ...terminationEvents()].map((name) => listenTo(name, onSignal));
 }
 
 /** A listener keeps the signal from ending the process. So if it is the only one, it does that. */
 async function onSignal(name: string): Promise<void> {
   const exit = () => process.exit(exitCodes[name === "SIGINT" ? name : "SIGTERM"]);
-  const isUnhandled = process.listenerCount(name) - (name === "message" || name === "SIGBREAK" ? 0 : countSignalExitListeners()) <= countOwnListeners(name);
+  const isUnhandled =
+    process.listenerCount(name) - (name === "message" || name === "SIGBREAK" ? 0 : countSignalExitListeners()) <=
+    countOwnListeners(name);
   if (current) {
     // The program's listener may have removed itself, and raised the signal again.
     current.isUnhandled ||= isUnhandled;

@@ -29,7 +29,8 @@ export function invocationOf(command: CommandLine, added: Environment): Invocati
   const env = { ...Object.fromEntries(inherited), ...added };
   const file = findProgram(name, env);
   if (file === undefined) throw Object.assign(new Error("not found"), { code: "ENOENT" });
-  if ("line" in command && /\\cmd\.exe$/i.test(file)) return { ...byCmd(command.line, env), isMissing: isMissing(command.line, env) };
+  if ("line" in command && /\\cmd\.exe$/i.test(file))
+    return { ...byCmd(command.line, env), isMissing: isMissing(command.line, env) };
   if (/\.(?:bat|cmd)$/i.test(file)) return byCmd([file, ...args].map(quoteForBatch).join(" "), env);
   if (/\.(?:com|exe)$/i.test(file)) return { argv: [file, ...args], env };
   throw new Error("not an .exe, .com, .bat or .cmd file. Name its interpreter first, as in: powershell -File check.ps1");
@@ -51,7 +52,8 @@ function byCmd(line: string, env: Environment): Invocation {
 
 /** cmd expands %NAME% even in quotes, and a quote ends them once the batch file writes "%~1". */
 function quoteForBatch(word: string): string {
-  if (/["%]/.test(word)) throw new Error('a batch file cannot safely get % or " in its path or arguments. Use a variable or a file');
+  if (/["%]/.test(word))
+    throw new Error('a batch file cannot safely get % or " in its path or arguments. Use a variable or a file');
   return /^[\w.:\\/+-]+$/.test(word) ? word : `"${word.replace(/\\+$/, "$&$&")}"`;
 }
 

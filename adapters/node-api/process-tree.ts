@@ -22,7 +22,12 @@ export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: I
   const kernel = isWindows ? openKernel() : undefined;
   // On Windows, `detached` means no console, without which PowerShell exits with 0 at once. A
   // hidden console keeps our Ctrl-C from the child, as a process group does.
-  const child = childProcess().spawn(file, args, { ...options, stdio, detached: !isWindows, windowsHide: !stdio.includes("inherit") });
+  const child = childProcess().spawn(file, args, {
+    ...options,
+    stdio,
+    detached: !isWindows,
+    windowsHide: !stdio.includes("inherit"),
+  });
   let isOver = child.pid === undefined;
   child.once("close", () => (isOver = true));
   const killJob = kernel && !isOver ? assignToJob(kernel, child) : undefined;
@@ -68,7 +73,12 @@ function assignToJob(kernel: Kernel, child: ChildProcess): (() => void) | undefi
   const isAssigned = kernel.AssignProcessToJobObject(job, handle) !== 0;
   kernel.CloseHandle(handle);
   const setFlags = (flags: number): unknown =>
-    kernel.SetInformationJobObject(job, limits.class, new Uint32Array(limits.words).with(limits.flagsAt, flags), limits.words * 4);
+    kernel.SetInformationJobObject(
+      job,
+      limits.class,
+      new Uint32Array(limits.words).with(limits.flagsAt, flags),
+      limits.words * 4,
+    );
   setFlags(killOnJobClose);
   child.once("close", () => {
     // A command that has ended by itself may leave programs running, as on Unix.

@@ -20,7 +20,10 @@ export function createShop({ address, runtime = thisRuntime, onEvent = () => {} 
   async function start(name, version) {
     const file = fileURLToPath(new URL(`${name}.mjs`, import.meta.url));
     const env = { ...process.env, CONSUL_HTTP_ADDR: address, VERSION: version };
-    const child = spawn(runtime[0], [...runtime.slice(1), file], { env, stdio: ["ignore", "pipe", "inherit", ...(isWindows ? ["ipc"] : [])] });
+    const child = spawn(runtime[0], [...runtime.slice(1), file], {
+      env,
+      stdio: ["ignore", "pipe", "inherit", ...(isWindows ? ["ipc"] : [])],
+    });
     const ended = once(child, "close");
     const instance = {
       name,

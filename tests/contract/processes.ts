@@ -35,11 +35,8 @@ function folderWithProgram(): string {
 
 export function processesContract(subject: Subject<"processes">): void {
   const { processes, clock } = subject.runtime;
-  const run = (
-    argv: CommandLine,
-    options: Partial<ProcessCommand> = {},
-    cancel?: AbortSignal,
-  ): Promise<ProcessResult> => processes.run({ argv, env: {}, timeout: ample, outputBytesMax: 4096, ...options }, cancel);
+  const run = (argv: CommandLine, options: Partial<ProcessCommand> = {}, cancel?: AbortSignal): Promise<ProcessResult> =>
+    processes.run({ argv, env: {}, timeout: ample, outputBytesMax: 4096, ...options }, cancel);
   const runScript = (source: string, options: Partial<ProcessCommand> = {}, cancel?: AbortSignal): Promise<ProcessResult> =>
     run(script(source), options, cancel);
 
@@ -68,7 +65,10 @@ export function processesContract(subject: Subject<"processes">): void {
     });
 
     claim(subject, "Processes.run adds variables to the agent's environment and feeds stdin", async () => {
-      const result = await runScript(`out(await input() + process.env.GREETING + " " + process.env.PATH + "\\n");`, { env: { GREETING: "hello" }, stdin: utf8("fed ") });
+      const result = await runScript(`out(await input() + process.env.GREETING + " " + process.env.PATH + "\\n");`, {
+        env: { GREETING: "hello" },
+        stdin: utf8("fed "),
+      });
       assert.equal(result.kind === "exited" && text(result.output), `fed hello ${process.env["PATH"]}\n`);
     });
 
@@ -149,7 +149,10 @@ export function processesContract(subject: Subject<"processes">): void {
       process.chdir(folderWithProgram());
       const results = await Promise.all([run(["print-args"]), run(["./print-args"])]);
       process.chdir(before);
-      assert.deepEqual(results.map(({ kind }) => kind), ["failed", "exited"]);
+      assert.deepEqual(
+        results.map(({ kind }) => kind),
+        ["failed", "exited"],
+      );
     });
 
     claim(subject, "Processes.run compares the names of variables as the system does", async () => {
@@ -161,7 +164,10 @@ export function processesContract(subject: Subject<"processes">): void {
       const ends = ["no-such-command-here a", "exit 1", scriptLine("process.exit(1);")].map(
         (line) => processes.start({ argv: { line, shell: "system" }, env: {}, stdin: "none", output: async () => {} }).ended,
       );
-      assert.deepEqual((await Promise.all(ends)).map((end) => end.kind === "exited" && end.code), [isWindows ? 9009 : 127, 1, 1]);
+      assert.deepEqual(
+        (await Promise.all(ends)).map((end) => end.kind === "exited" && end.code),
+        [isWindows ? 9009 : 127, 1, 1],
+      );
     });
 
     claim(subject, "Processes.run fails with `context canceled` when it is cancelled", async () => {
@@ -202,7 +208,9 @@ export function processesContract(subject: Subject<"processes">): void {
         first();
       };
       // The command ends when it receives SIGTERM, which is sent after its first line has arrived.
-      const argv = script('process.on("SIGTERM", () => { console.error(process.env.NAME); process.exit(3); }); out("ready\\n"); stay();');
+      const argv = script(
+        'process.on("SIGTERM", () => { console.error(process.env.NAME); process.exit(3); }); out("ready\\n"); stay();',
+      );
       const running = processes.start({ argv, env: { NAME: "told" }, stdin: "none", output });
       await begun;
       assert.equal(printed.join(""), "ready\n");

@@ -32,7 +32,11 @@ const flags = {
   n: { kind: "int", initial: 1, help: "How many may hold it at a time. More than 1 makes it a semaphore." },
   name: textFlag("Name of the session. Default: made from the child and the prefix."),
   "pass-stdin": switchFlag("Give the child our standard input."),
-  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline." },
+  shell: {
+    kind: "bool",
+    initial: true,
+    help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
+  },
   timeout: { kind: "duration", initial: 0, help: "Give up when it is not held after so long. Default: wait forever." },
   try: { kind: "duration", initial: 0, help: "The old name of -timeout, which wins." },
   verbose: switchFlag("Print each step."),

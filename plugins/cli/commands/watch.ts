@@ -33,7 +33,11 @@ const flags = {
   passingonly: textFlag("With -type=service: true for only instances whose checks all pass. Consul wants the word, too."),
   prefix: textFlag("With -type=keyprefix or changes: the prefix."),
   service: textFlag("With -type=service, checks or changes: the service."),
-  shell: { kind: "bool", initial: true, help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline." },
+  shell: {
+    kind: "bool",
+    initial: true,
+    help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
+  },
   state: textFlag("With -type=checks: only those in this state: passing, warning or critical."),
   tag: { kind: "list", help: "With -type=service: only instances with this tag. May be given several times." },
   type: textFlag("What to watch: key, keyprefix, services, nodes, service, checks, event or changes."),

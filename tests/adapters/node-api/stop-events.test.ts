@@ -10,6 +10,9 @@ import { root } from "../../support/system.ts";
 function startClient(test: Cleanup, rest: string) {
   const [file, ...args] = script(`
     import { createClient } from "${pathToFileURL(join(root, "dist/client.mjs"))}";
+    // Otherwise the registration's own timer would keep the process alive.
+    const { setTimeout: after } = globalThis;
+    globalThis.setTimeout = (act, delay) => (delay > 1000 ? after(act, delay).unref() : after(act, delay));
     const fetch = async (url) => (String(url.url ?? url).includes("/deregister/") && out("deregistered"), Response.json({}));
     const registration = await createClient({ fetch }).register({ name: "web", port: 80 });
     ${rest}`);
@@ -22,7 +25,7 @@ function startClient(test: Cleanup, rest: string) {
 
 describe("stop events", () => {
   itWithCleanup("the client deregisters and exits at the message `shutdown`", async (test) => {
-    const { child, ended } = startClient(test, 'stay(); process.send("ready");');
+    const { child, ended } = startClient(test, 'setInterval(() => {}, 1000); process.send("ready");');
     await once(child, "message");
     child.send("shutdown");
     assert.deepEqual(await ended, [143, "deregistered"]);

@@ -55,6 +55,6 @@ describe("an OS service check", () => {
         limits,
       );
       assert.equal(`${status} ${output}`, said);
-      assert.equal(commands[0]?.argv.at(-1), "cron");
+      assert.equal(Object.values(commands[0]?.argv ?? []).at(-1), "cron");
     });
 });

@@ -15,7 +15,13 @@ const withoutFork = (source: string): string => (isWindows ? "" : "exec ") + scr
 
 describe("provider=exec", () => {
   play("provider=exec joins three agents and passes the pool and datacenter to the command", (scene) =>
-    threeJoin(scene, async (port) => exec(scriptLine(`if (process.env.CONSUL_JOIN_POOL + process.env.CONSUL_JOIN_DATACENTER === "landc1") out("127.0.0.1:${port}");`))),
+    threeJoin(scene, async (port) =>
+      exec(
+        scriptLine(
+          `if (process.env.CONSUL_JOIN_POOL + process.env.CONSUL_JOIN_DATACENTER === "landc1") out("127.0.0.1:${port}");`,
+        ),
+      ),
+    ),
   );
 
   it("provider=exec reads addresses only from standard output", async () => {
@@ -29,9 +35,11 @@ describe("provider=exec", () => {
     ["out(Uint8Array.of(255, 27, 91, 50, 74));", /are not HOST/],
     ["out(await input());", /found no addresses/],
   ] as const)
-    it(`provider=exec reports an error for the program ${command}`, () => assert.rejects(find(exec(withoutFork(command))), error));
+    it(`provider=exec reports an error for the program ${command}`, () =>
+      assert.rejects(find(exec(withoutFork(command))), error));
 
-  it("provider=exec reports a missing program", () => assert.rejects(find(exec("no-such-program")), /exited with \d+: .*no-such-program/));
+  it("provider=exec reports a missing program", () =>
+    assert.rejects(find(exec("no-such-program")), /exited with \d+: .*no-such-program/));
 
   it("provider=exec kills a hanging command when discovery is cancelled", async () => {
     const [path, cancel] = [join(folder, "pid"), new CancelSource()];
@@ -41,7 +49,10 @@ describe("provider=exec", () => {
     cancel.abort();
     await ended;
     const probe = async () => process.kill(Number(pid), 0);
-    await waitFor(() => probe().catch(() => false), (runs) => !runs);
+    await waitFor(
+      () => probe().catch(() => false),
+      (runs) => !runs,
+    );
   });
 });
 

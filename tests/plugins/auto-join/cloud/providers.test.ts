@@ -317,9 +317,9 @@ describe("k8s", () => {
   });
   const env = [{ name: "ANSWER", value: JSON.stringify({ status: { token: validToken } }) }];
   const program = (source: string) => {
-const [command, ...args] = script(source);
-return user({ exec: { command, args, env } });
-};
+    const [command, ...args] = script(source);
+    return user({ exec: { command, args, env } });
+  };
   itGives(
     "provider=k8s runs an exec credential plugin",
     consulPods,
