@@ -1,15 +1,16 @@
 // Builds the web UI's page in memory, as a step of build.mjs.
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import { filesBelow, portablePath } from "./setup/process.mjs";
 
 export const page = "plugins/ui/page";
 /** The main script, the icons of the tab, workers, and each style sheet named after its folder. */
 const entry = /^main\.tsx$|^style\/tab.*\.svg$|\/worker\.ts$|^([\w-]+)\/\1\.css$/;
 export const pageEntries = () =>
-  readdirSync(page, { recursive: true })
+  filesBelow(page)
     .filter((file) => entry.test(file))
     .sort();
 
@@ -23,11 +24,13 @@ export const embedPage = {
   },
 };
 
+const pageUrl = (output) => portablePath(relative("page", output));
+
 /** Only main.tsx and the pages, which are NAME/NAME.tsx, have preloads. */
 function preloadsOf([output, { entryPoint = "", imports }]) {
   const [, main, name] = /\/page\/(?:(main)|([\w-]+)\/\2)\.tsx$/.exec(entryPoint) ?? [];
   const imported = imports.filter(({ kind }) => kind === "import-statement").map(({ path }) => path);
-  return main || name ? [{ entry: main ?? name, scripts: [output, ...imported].map((path) => relative("page", path)) }] : [];
+  return main || name ? [{ entry: main ?? name, scripts: [output, ...imported].map((path) => pageUrl(path)) }] : [];
 }
 
 async function buildPage() {
@@ -48,7 +51,7 @@ async function buildPage() {
     logLevel: "warning",
   });
   const files = Object.fromEntries(
-    outputFiles.map(({ path, contents }) => [relative("page", path), gzipSync(contents, { level: 9 }).toString("base64")]),
+    outputFiles.map(({ path, contents }) => [pageUrl(path), gzipSync(contents, { level: 9 }).toString("base64")]),
   );
   return {
     version: createHash("sha256").update(JSON.stringify(files)).digest("hex").slice(0, 10),

@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { build } from "esbuild";
 import { minify } from "terser";
 import { common } from "./build-options.mjs";
-import { root } from "./setup/process.mjs";
+import { filesBelow, root } from "./setup/process.mjs";
 
 process.chdir(root);
 
@@ -89,19 +89,27 @@ for (const file of Object.keys(metafile.outputs)) {
   defineRequireIfUsed(file);
   markAsBuilt(file);
 }
-const shell = readFileSync("adapters/node/launcher/launcher.sh", "utf8");
+const nodeFlags = ["adapters/node/launcher/node-flags.ts"];
+await build({ ...common, entryPoints: nodeFlags, outdir: "dist.new", splitting: false, banner: {} });
 await build({
   entryPoints: ["adapters/node/launcher/launcher.ts"],
   outfile: "dist.new/consul.cjs",
   format: "cjs",
   platform: "node",
-  // The shell takes ":" for a command that does nothing, and JavaScript for a string.
-  banner: { js: `#!/usr/bin/env sh\n":" /*\n_script=$0\n${shell}*/;` },
+  bundle: true,
+  // npm writes its wrappers for Windows from this line.
+  banner: { js: "#!/usr/bin/env node" },
 });
 chmodSync("dist.new/consul.cjs", 0o755);
 // The entry for Bun whose processes are called "consul agent".
-writeFileSync("dist.new/consul", '// @bun\nimport "./consul-bun.mjs";\n');
-writeFileSync("dist.new/.built", "");
+writeFileSync("dist.new/consul", '// @bun\nimport "./consul.cjs";\n');
+// Bun gets these instead of the settings in the current folder. Windows has no /dev/null.
+writeFileSync("dist.new/.empty.toml", "");
+writeFileSync("dist.new/.empty.json", "{}");
+const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
+const buildScripts = below("scripts").filter((path) => path.startsWith("scripts/build"));
+const sources = [...["core", "adapters", "plugins"].flatMap(below), ...buildScripts, "package.json", "package-lock.json"];
+writeFileSync("dist.new/.built", sources.join("\n"));
 // A file that changed during the build must count as newer than the build.
 utimesSync("dist.new/.built", stampedBefore, stampedBefore);
 rmSync("dist", { recursive: true, force: true });

@@ -2,7 +2,8 @@
 // findings of those that failed. The exit code is 1 if there are any.
 import { gates } from "./gates/gates.mjs";
 import { installPackages } from "./setup/packages.mjs";
-import { root, runScript } from "./setup/process.mjs";
+import { root } from "./setup/process.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 
 await runScript("check", async () => {
   process.chdir(root);

@@ -1,6 +1,7 @@
 // The program behind `npm run demo`: prepares a fresh clone, and runs examples/shop.
 import { installPackages } from "./setup/packages.mjs";
-import { runScript, thisRuntime } from "./setup/process.mjs";
+import { thisRuntime } from "./setup/process.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 import { prepareProgram } from "./setup/program.mjs";
 
 await runScript("demo", async () => {

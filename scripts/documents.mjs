@@ -1,6 +1,6 @@
 // The documents that every package carries. They keep their paths, so that their links work there.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join } from "node:path/posix";
 
 /** Tools leave such files in the folders of examples. */
 const isLeftover = (name) => name.startsWith(".") || name === "node_modules";

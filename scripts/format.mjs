@@ -1,8 +1,8 @@
 // Formats all source files in place.
 import { biome } from "./gates/gates.mjs";
 import { installPackages } from "./setup/packages.mjs";
-import { root, run, runScript } from "./setup/process.mjs";
-import { scriptCommand } from "./setup/runtimes.mjs";
+import { root, run } from "./setup/process.mjs";
+import { runScript, scriptCommand } from "./setup/runtimes.mjs";
 
 await runScript("format", async () => {
   if (process.argv.length > 2) throw new Error("it takes no arguments, and formats all source files in place");

@@ -1,12 +1,17 @@
 // Creates the npm package from dist/, which has everything that the program needs, and from the
 // types of its exports. Prints the path of the package.
-// usage: package.mjs FOLDER
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
+import { installPackages } from "./setup/packages.mjs";
 import { root, run } from "./setup/process.mjs";
+import { prepareProgram } from "./setup/program.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 
+const destination = resolve(process.argv[2] ?? ".");
+await runScript("package", () => installPackages({ dev: true }).then(() => prepareProgram("node")), "node");
+mkdirSync(destination, { recursive: true });
 process.chdir(root);
 const out = `.build/package-${process.pid}`;
 const { name, version, description, keywords, license, type, engines, exports, optionalDependencies } = JSON.parse(
@@ -68,7 +73,7 @@ try {
   writeFileSync(join(out, "types.json"), JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: [], files }));
   run(process.execPath, ["node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json")]);
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
-  cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !file.includes("/.") });
+  cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !basename(file).startsWith(".") });
   const documents = documentFiles();
   for (const file of documents) cpSync(file, join(out, file));
   writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
@@ -99,8 +104,8 @@ try {
     files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
-  run("npm", ["pack", "--silent", `./${out}`, "--pack-destination", process.argv[2]]);
-  console.log(join(process.argv[2], `${name}-${version}.tgz`));
+  run("npm", ["pack", "--silent", `./${out}`, "--pack-destination", destination]);
+  console.log(join(destination, `${name}-${version}.tgz`));
 } finally {
   rmSync(out, { recursive: true, force: true });
 }

@@ -2,11 +2,12 @@
 // usage: playground.mjs [FILE]     (with FILE: writes that file, and opens nothing)
 import { spawn } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { installPackages } from "./setup/packages.mjs";
-import { findProgram, root, runScript } from "./setup/process.mjs";
+import { findProgram, root } from "./setup/process.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 
 await runScript("playground", async () => {
   const [given] = parseArgs({ allowPositionals: true }).positionals;
@@ -22,8 +23,8 @@ await runScript("playground", async () => {
 
 function open(url) {
   const { BROWSER, DISPLAY, WAYLAND_DISPLAY } = process.env;
-  const name = BROWSER || (process.platform === "darwin" ? "open" : (DISPLAY || WAYLAND_DISPLAY) && "xdg-open");
-  const program = name && (name.includes("/") ? name : findProgram(name));
+  const name = BROWSER || { darwin: "open", win32: "explorer" }[process.platform] || ((DISPLAY || WAYLAND_DISPLAY) && "xdg-open");
+  const program = name && (basename(name) === name ? findProgram(name, [".exe", ""]) : name);
   const advise = () => console.log(`No browser could be started. Open this address in one: ${url}`);
   if (!program) return advise();
   console.log(`Opening ${url}`);

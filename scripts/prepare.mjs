@@ -2,7 +2,8 @@
 // scripts/toolchain/NAME.
 import { parseArgs } from "node:util";
 import { installPackages } from "./setup/packages.mjs";
-import { runScript, thisRuntime } from "./setup/process.mjs";
+import { thisRuntime } from "./setup/process.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 import { prepareProgram } from "./setup/program.mjs";
 import { installTool } from "./setup/tools.mjs";
 

@@ -6,8 +6,8 @@ import { parseArgs } from "node:util";
 import { targets } from "./executables/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "./gates/version.mjs";
 import { executableLicences } from "./licences.mjs";
-import { root, run, runScript } from "./setup/process.mjs";
-import { runtimePath } from "./setup/runtimes.mjs";
+import { root, run } from "./setup/process.mjs";
+import { runScript, runtimePath } from "./setup/runtimes.mjs";
 
 const work = join(root, `.build/release-${process.pid}`);
 const seconds = process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000);

@@ -1,11 +1,12 @@
 // Checks the pages of a built site. VitePress itself checks neither anchors nor its menus.
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { filesBelow } from "../setup/process.mjs";
 
 /** Names each link to a missing file or anchor, and each resource of another host. */
 export function deadLinks(folder, base) {
   const origin = "http://site.invalid";
-  const files = new Set(readdirSync(folder, { recursive: true }).map((name) => base + name));
+  const files = new Set(filesBelow(folder).map((name) => base + name));
   // The text of a script is no markup, and the playground's has templates of links.
   const read = (path) =>
     readFileSync(join(folder, path.slice(base.length)), "utf8").replace(/(<script[^<>]*>).*?<\/script>/gs, "$1");

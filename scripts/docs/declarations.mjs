@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import ts from "typescript";
+import { portablePath } from "../setup/process.mjs";
 
 let entries;
 
@@ -69,7 +70,7 @@ function describe(symbol, checker, declared) {
   const [first] = nodes;
   if (!keywords.has(first?.kind)) return undefined;
   const statement = ts.isVariableDeclaration(first) ? first.parent.parent : first;
-  const file = relative(".", first.getSourceFile().fileName);
+  const file = portablePath(relative(".", first.getSourceFile().fileName));
   if (!ts.isSourceFile(statement.parent) || file.includes("node_modules") || file.endsWith(".d.ts")) return undefined;
   // The signature of an implementation is not public if there are overloads.
   const shown = nodes.length > 1 ? nodes.filter((node) => node.body === undefined) : nodes;

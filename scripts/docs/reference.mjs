@@ -1,6 +1,6 @@
 // The generated parts of docs/reference. Paths are relative to the root of the clone.
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { common } from "../build-options.mjs";
@@ -42,7 +42,7 @@ export async function staleFiles(name) {
 export function surplusFiles({ folder }, pages) {
   if (folder === undefined || !existsSync(folder)) return [];
   return readdirSync(folder)
-    .map((name) => join(folder, name))
+    .map((name) => `${folder}/${name}`)
     .filter((file) => !pages.has(file));
 }
 

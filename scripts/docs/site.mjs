@@ -5,8 +5,8 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { withLock } from "../setup/lock.mjs";
-import { root, run, runScript } from "../setup/process.mjs";
-import { runtimePath } from "../setup/runtimes.mjs";
+import { root, run } from "../setup/process.mjs";
+import { runScript, runtimePath } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { deadLinks } from "./dead-links.mjs";
 import { navigation } from "./navigation.mjs";

@@ -2,7 +2,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { installPackages } from "../setup/packages.mjs";
-import { root, runScript } from "../setup/process.mjs";
+import { root } from "../setup/process.mjs";
+import { runScript } from "../setup/runtimes.mjs";
 
 await runScript("reference", async () => {
   process.chdir(root);

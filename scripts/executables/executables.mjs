@@ -6,7 +6,8 @@ import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { withLock } from "../setup/lock.mjs";
 import { installPackages } from "../setup/packages.mjs";
-import { root, runScript, thisRuntime } from "../setup/process.mjs";
+import { root, thisRuntime } from "../setup/process.mjs";
+import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { buildWithBun } from "./bun.mjs";
 import { buildWithDeno } from "./deno.mjs";
@@ -62,7 +63,8 @@ async function build(target) {
 
 function buildOnOtherRuntime(runtime, target) {
   const env = { ...process.env, CONSUL_RUNTIME: runtime };
-  const { status } = spawnSync("scripts/executable", [runtime, target], { env, stdio: "inherit" });
+  const [program, ...args] = scriptCommand(process.argv[1], runtime, target);
+  const { status } = spawnSync(program, args, { env, stdio: "inherit" });
   if (status !== 0) process.exit(1);
 }
 

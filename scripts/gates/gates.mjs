@@ -1,9 +1,9 @@
 // The static checks, by the names that scripts/check takes. Each check returns its findings, or
 // undefined if it cannot judge here. Paths are relative to the root of the clone.
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { run as runProgram } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { plantedComment, unclearComments } from "./comments.mjs";
@@ -24,10 +24,7 @@ import { plantedWord, retiredWords, wordList } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
-const importLinter = async (name) => [
-  await runtimePath("node"),
-  `${await installTool("import-linters")}/node_modules/.bin/${name}`,
-];
+const importLinter = async (name) => join(await installTool("import-linters"), "node_modules/.bin", name);
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "scripts", "deploy", ".ci"])];
@@ -95,10 +92,10 @@ export const gates = {
   },
   imports: {
     "imports go down, and folders form no circle": async () =>
-      run([...(await importLinter("depcruise")), "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
+      run([await importLinter("depcruise"), "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
   },
   unused: {
-    "no unused export, file or dependency": async () => run([...(await importLinter("knip")), "--no-progress"]),
+    "no unused export, file or dependency": async () => run([await importLinter("knip"), "--no-progress"]),
   },
   size: {
     "the edge bundle is small, and has no gossip": async () => (await import("./edge-size.mjs")).oversizedEdge(),
@@ -127,7 +124,7 @@ async function lintPackage() {
   const tools = join(await installTool("package-linters"), "node_modules/.bin");
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   try {
-    const failures = run(["scripts/package", folder]);
+    const failures = run(scriptCommand("scripts/package.mjs", folder));
     if (failures.length > 0) return failures;
     const tarball = join(folder, readdirSync(folder)[0]);
     return [
@@ -140,8 +137,12 @@ async function lintPackage() {
 }
 
 function run([command, ...args]) {
-  const { status, error, stdout, stderr } = spawnSync(command, args, { encoding: "utf8" });
-  return status === 0 ? [] : [error?.message ?? `${stdout}${stderr}`];
+  try {
+    runProgram(command, args);
+    return [];
+  } catch (error) {
+    return [error.message];
+  }
 }
 
 /** Searches files one by one. A search that misses a planted violation is broken. */

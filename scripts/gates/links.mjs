@@ -1,6 +1,6 @@
 // Rules for the links of Markdown files. Anchors are those that GitHub gives to headings.
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join } from "node:path/posix";
 import Slugger from "github-slugger";
 import { marked } from "marked";
 import { read } from "./sources.mjs";

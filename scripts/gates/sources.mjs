@@ -1,14 +1,15 @@
 // Reads the project's own text, for gates that look at it.
 import { readdirSync, readFileSync } from "node:fs";
-import { join, sep } from "node:path";
+import { join, relative, resolve } from "node:path";
+import { portablePath } from "../setup/process.mjs";
 
 /** The paths of all files below the folders whose name matches, except in node_modules. */
 export function sourcePaths(folders, name = /./) {
   return folders.flatMap((folder) =>
-    readdirSync(folder, { withFileTypes: true, recursive: true })
+    readdirSync(resolve(folder), { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile() && name.test(entry.name))
-      .map((entry) => join(entry.parentPath ?? entry.path, entry.name))
-      .filter((file) => !file.split(sep).includes("node_modules")),
+      .map((entry) => portablePath(relative(".", join(entry.parentPath ?? entry.path, entry.name))))
+      .filter((file) => !file.split("/").includes("node_modules")),
   );
 }
 

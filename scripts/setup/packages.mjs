@@ -2,13 +2,11 @@
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
 // empty folder, and only packages that are missing or have another version are moved from there.
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, posix } from "node:path";
 import { withLock } from "./lock.mjs";
 import { findProgram, root, run, thisRuntime } from "./process.mjs";
-import { scriptCommand } from "./runtimes.mjs";
+import { restartScript } from "./runtimes.mjs";
 
 const modules = join(root, "node_modules");
 const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
@@ -45,12 +43,7 @@ export async function installPackages({ dev }) {
     rmSync(staging, { recursive: true, force: true });
     if (!isInstalled(dev)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
   });
-  if (thisRuntime === "node") return;
-  const [command, ...args] = scriptCommand(...process.argv.slice(1));
-  const child = spawn(command, args, { stdio: "inherit" });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
-  const [status] = await once(child, "exit");
-  process.exit(status ?? 1);
+  if (thisRuntime !== "node") await restartScript(thisRuntime);
 }
 
 /** True if no package is missing, and each direct dependency has its pinned version. */
@@ -96,10 +89,12 @@ function writeManifests(staging, dev) {
  * releases of its package, which doubles the number of requests.
  */
 function addTarballUrls(lock, cwd) {
-  const { status, stdout } = spawnSync("npm", ["config", "get", "registry"], { cwd, encoding: "utf8" });
-  // npm refuses to print an address that contains a password.
-  if (status !== 0) return;
-  const registry = stdout.trim().replace(/\/$/, "");
+  let registry;
+  try {
+    registry = run("npm", ["config", "get", "registry"], { cwd }).trim().replace(/\/$/, "");
+  } catch {
+    return; // npm refuses to print an address that contains a password.
+  }
   for (const [path, entry] of Object.entries(lock.packages)) {
     const name = entry.name ?? path.split("node_modules/").at(-1);
     if (path !== "") entry.resolved ??= `${registry}/${name}/-/${basename(name)}-${entry.version}.tgz`;
@@ -107,7 +102,7 @@ function addTarballUrls(lock, cwd) {
 }
 
 function moveMissing(staged) {
-  const inside = (folder) => readdirSync(join(staged, folder)).map((name) => join(folder, name));
+  const inside = (folder) => readdirSync(join(staged, folder)).map((name) => posix.join(folder, name));
   const packages = inside(".").flatMap((name) => (name.startsWith("@") ? inside(name) : name.startsWith(".") ? [] : name));
   const { dependencies, devDependencies } = readJson(join(root, "package.json"));
   // Direct dependencies go last, so that an interrupted installation is not taken for a whole one.

@@ -1,27 +1,34 @@
-// The root of the clone, and the ways in which all scripts run programs and fail.
+// The ways in which all scripts name files and run programs.
 import { spawnSync } from "node:child_process";
-import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+import { accessSync, constants, readdirSync, statSync } from "node:fs";
+import { delimiter, resolve, sep } from "node:path";
 
-export const root = resolve(fileURLToPath(import.meta.url), "../../..");
+export { chosenRuntime, root, thisRuntime } from "./clone.cjs";
 
-/** The runtime that runs this script. */
-export const thisRuntime = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
+export const isWindows = process.platform === "win32";
 
-/** The oldest releases that have the flags which the scripts use. */
-const oldest = { node: "20.12.0", bun: "1.3.4", deno: "2.8.0" };
+/** A path with forward slashes, as patterns, links and esbuild have them on every system. */
+export const portablePath = (path) => path.replaceAll(sep, "/");
+
+/** The portable paths of all files and folders below a folder, relative to it. */
+export const filesBelow = (folder) => readdirSync(resolve(folder), { recursive: true }).map(portablePath);
 
 /** Runs a program and returns its standard output. Throws with all its output if it fails. */
 export function run(command, args, options = {}) {
-  const { status, error, stdout, stderr } = spawnSync(command, args, { encoding: "utf8", maxBuffer: 1 << 26, ...options });
+  const settings = { encoding: "utf8", maxBuffer: 1 << 26, ...options };
+  const path = findProgram(command) ?? command;
+  // Windows runs a batch file, such as npm.cmd, only through its shell.
+  const { status, error, stdout, stderr } = path.endsWith(".cmd")
+    ? spawnSync([path, ...args].map((word) => `"${word}"`).join(" "), { ...settings, shell: true })
+    : spawnSync(command, args, settings);
   if (status === 0) return stdout;
   throw new Error(`${command} ${args.join(" ")} failed:\n${error?.message ?? stdout + stderr}`);
 }
 
-/** The path of a program, as a shell finds it, or undefined. */
-export function findProgram(name) {
-  const paths = (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(join(folder, name)));
+/** The path of a program, as a shell finds it, or undefined. `extensions` are those of Windows. */
+export function findProgram(name, extensions = [".exe", ".cmd"]) {
+  const names = isWindows ? extensions.map((extension) => name + extension) : [name];
+  const paths = (process.env.PATH ?? "").split(delimiter).flatMap((folder) => names.map((name) => resolve(folder, name)));
   return paths.find((path) => {
     try {
       accessSync(path, constants.X_OK);
@@ -30,17 +37,4 @@ export function findProgram(name) {
       return false;
     }
   });
-}
-
-/** Runs a script's main function. An error ends the script with its message and exit code 1. */
-export async function runScript(name, main) {
-  try {
-    const version = process.versions[thisRuntime];
-    if (version.localeCompare(oldest[thisRuntime], "en", { numeric: true }) < 0)
-      throw new Error(`${thisRuntime} ${version} is too old; upgrade it to ${oldest[thisRuntime]} or newer`);
-    await main();
-  } catch (error) {
-    console.error(`${name}: ${error.message}`);
-    process.exit(1);
-  }
 }

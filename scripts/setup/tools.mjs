@@ -5,11 +5,13 @@ import { withLock } from "./lock.mjs";
 import { findProgram, root, run } from "./process.mjs";
 
 /** Installs the packages that scripts/toolchain/NAME pins. Resolves with their project's folder. */
-export function installTool(name) {
+export async function installTool(name) {
   const [pinned, home] = ["scripts/toolchain", ".toolchain"].map((folder) => join(root, folder, name));
   const [lock, stamp] = [join(pinned, "package-lock.json"), join(home, ".installed")];
+  const isInstalled = () => existsSync(stamp) && readFileSync(stamp).equals(readFileSync(lock));
+  if (isInstalled()) return home;
   return withLock(`tool-${name}`, () => {
-    if (existsSync(stamp) && readFileSync(stamp).equals(readFileSync(lock))) return home;
+    if (isInstalled()) return home;
     if (findProgram("npm") === undefined) throw new Error(`${name} is missing; install npm, which can download it`);
     console.error(`consul: downloading ${name} into ${home}...`);
     mkdirSync(home, { recursive: true });

@@ -1,10 +1,20 @@
 /**
- * The second half of dist/consul.cjs, after launcher.sh. It loads the program for the runtime that
- * has been started.
+ * dist/consul.cjs, the command of the npm package. It loads the program for the runtime that has
+ * been started. A line "#!" cannot pass flags on every system, so a command that needs flags of
+ * Node starts Node again.
  */
-const { CONSUL_EXTRA_CA_CERTS: extraCertificates } = process.env;
-delete process.env["CONSUL_EXTRA_CA_CERTS"];
-if (extraCertificates) process.env["NODE_EXTRA_CA_CERTS"] = extraCertificates;
+import { isLongRunning } from "./long-running.ts";
+import { exitWithParent, replaceProcess } from "./replace-process.mjs";
 
 const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node";
-void import(`./consul-${runtime}.mjs`);
+const args = process.argv.slice(2);
+// The bundler must not follow these imports, which name other files of the build.
+const load = (file: string) => import(file);
+
+exitWithParent();
+// Flags are either those of the second start, or the user's own choice, such as --inspect.
+if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args))
+  void load("./node-flags.mjs").then(({ nodeFlags }) =>
+    replaceProcess([process.execPath, ...nodeFlags(args), __filename, ...args]),
+  );
+else void load(`./consul-${runtime}.mjs`);
