@@ -109,7 +109,8 @@ writeFileSync("dist.new/.empty.json", "{}");
 const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
 const buildScripts = below("scripts").filter((path) => path.startsWith("scripts/build"));
 const sources = [...["core", "adapters", "plugins"].flatMap(below), ...buildScripts, "package.json", "package-lock.json"];
-writeFileSync("dist.new/.built", sources.join("\n"));
+// Some editors lock a file with a symbolic link that leads nowhere.
+writeFileSync("dist.new/.built", sources.filter(existsSync).join("\n"));
 // A file that changed during the build must count as newer than the build.
 utimesSync("dist.new/.built", stampedBefore, stampedBefore);
 rmSync("dist", { recursive: true, force: true });

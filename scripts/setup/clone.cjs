@@ -1,5 +1,5 @@
 // The facts about a clone that scripts/consul.cjs needs at every command.
-const { readFileSync, statSync } = require("node:fs");
+const fs = require("node:fs");
 const { resolve } = require("node:path");
 
 const root = resolve(__dirname, "../..");
@@ -17,12 +17,17 @@ function chosenRuntime() {
 
 /** True if dist/ is missing, or older than one of the files and folders that dist/.built lists. */
 function isBuildStale() {
-  const modified = (path) => statSync(`${root}/${path}`, { throwIfNoEntry: false })?.mtimeMs;
-  const built = modified("dist/.built");
-  if (built === undefined) return true;
-  // A file that is dated in the future would cause a build at every command.
-  const isNewer = (time) => time > built && time <= Date.now() + 1;
-  return readFileSync(`${root}/dist/.built`, "utf8").split("\n").map(modified).some(isNewer);
+  // Deno's imitation of node:fs takes three times as long.
+  const modified = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
+  try {
+    const [built, now] = [modified("dist/.built"), Date.now()];
+    // A file that is dated in the future would cause a build at every command.
+    const isNewer = (time) => time > built && time <= now + 1;
+    return fs.readFileSync(`${root}/dist/.built`, "utf8").split("\n").map(modified).some(isNewer);
+  } catch (error) {
+    if (error.code === "ENOENT") return true;
+    throw error;
+  }
 }
 
 module.exports = { chosenRuntime, isBuildStale, root, runtimeNames, thisRuntime };

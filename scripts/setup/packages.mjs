@@ -91,7 +91,8 @@ function writeManifests(staging, dev) {
 function addTarballUrls(lock, cwd) {
   let registry;
   try {
-    registry = run("npm", ["config", "get", "registry"], { cwd }).trim().replace(/\/$/, "");
+    // A wrapper of npm may print lines of its own first.
+    registry = run("npm", ["config", "get", "registry"], { cwd }).trim().split("\n").at(-1).replace(/\/$/, "");
   } catch {
     return; // npm refuses to print an address that contains a password.
   }
