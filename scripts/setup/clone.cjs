@@ -1,0 +1,33 @@
+// The facts about a clone that scripts/consul.cjs needs at every command.
+const fs = require("node:fs");
+const { resolve } = require("node:path");
+
+const root = resolve(__dirname, "../..");
+const runtimeNames = ["node", "bun", "deno"];
+
+/** The runtime that runs this script. */
+const thisRuntime = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
+
+/** The runtime that the user wants. `bun start` means Bun, even where it has started Node. */
+function chosenRuntime() {
+  const { CONSUL_RUNTIME: named, npm_config_user_agent: packageManager = "" } = process.env;
+  if (named && !runtimeNames.includes(named)) throw new Error(`CONSUL_RUNTIME is '${named}'; it can be node, bun or deno`);
+  return named || (/^(bun|deno)\//.exec(packageManager)?.[1] ?? thisRuntime);
+}
+
+/** True if dist/ is missing, or older than one of the files and folders that dist/.built lists. */
+function isBuildStale() {
+  // Deno's imitation of node:fs takes three times as long.
+  const modified = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
+  try {
+    const [built, now] = [modified("dist/.built"), Date.now()];
+    // A file that is dated in the future would cause a build at every command.
+    const isNewer = (time) => time > built && time <= now + 1;
+    return fs.readFileSync(`${root}/dist/.built`, "utf8").split("\n").map(modified).some(isNewer);
+  } catch (error) {
+    if (error.code === "ENOENT") return true;
+    throw error;
+  }
+}
+
+module.exports = { chosenRuntime, isBuildStale, root, runtimeNames, thisRuntime };
