@@ -38,7 +38,7 @@ export async function commandOf(job, bundle) {
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !personal.test(name))),
     // Tests of script checks run the system's own tools, such as sh and cat.
-    PATH: `${process.env.PATH}:/usr/bin:/bin`,
+    ...(process.platform === "win32" ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
     NO_COLOR: "1",
     // These two would write caches into the home folder.
     BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",
@@ -78,8 +78,11 @@ export function judge(job, { status, output }) {
   if (!runners[job.runner].counts.passed.test(output)) return result("failed", "it ended before its runner printed a summary");
   // No package registry has Consul 1.21, so CI cannot install it.
   const maySkip = process.env.CI !== "true" || (job.needsConsul121 && !process.env.CONSUL_1_21);
+  // `itExceptOn` prints this for each test that it skips, which it never does on Linux.
+  const inapplicable = output.match(/NOT APPLICABLE: /g)?.length ?? 0;
   // Node marks a skipped `describe` with "﹣", but does not count it.
-  if (counts.skipped > 0 || /SKIPPED: |^ *﹣ /m.test(output))
-    return maySkip ? result("skipped") : result("failed", "CI=true allows no skipped test");
+  counts.skipped = Math.max(counts.skipped, inapplicable, output.match(/^ *﹣ /gm)?.length ?? 0);
+  if (counts.skipped > inapplicable || output.includes("SKIPPED: "))
+    return maySkip ? result("skipped") : result("failed", "CI=true allows no skipped test that applies to this system");
   return result("passed");
 }

@@ -1,5 +1,5 @@
-// Runs one job in a process group of its own, with a temporary folder of its own.
-import { spawn } from "node:child_process";
+// Runs one job with a temporary folder of its own and, on Unix, in a process group of its own.
+import { spawn, spawnSync } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,6 +9,8 @@ const defaultTimeoutSeconds = 600;
 const longTimeoutSeconds = 3600;
 /** A job gets this long to clean up after SIGTERM. */
 const graceMillis = 5000;
+
+const isWindows = process.platform === "win32";
 
 /** The functions that stop the running jobs. */
 const running = new Set();
@@ -32,19 +34,18 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
   const timeoutMillis =
     Number(env.TEST_TIMEOUT ?? (env.TEST_TIER === "long" ? longTimeoutSeconds : defaultTimeoutSeconds)) * 1000;
   const started = performance.now();
-  const child = spawn(program, args, { env: { ...env, TMPDIR: folder }, stdio: ["ignore", "pipe", "pipe"], detached: true });
+  const child = spawn(program, args, {
+    env: { ...env, ...(isWindows ? { TEMP: folder, TMP: folder } : { TMPDIR: folder }) },
+    stdio: ["ignore", "pipe", "pipe"],
+    // On Windows, this would take the console away.
+    detached: !isWindows,
+  });
   const pieces = [];
   const take = (piece) => {
     pieces.push(Buffer.from(piece));
     onOutput(piece);
   };
-  const signal = (name) => {
-    try {
-      process.kill(-child.pid, name);
-    } catch {
-      // The whole group has ended.
-    }
-  };
+  const signal = (name) => signalTree(child, name);
   let grace;
   const stop = () => {
     signal("SIGTERM");
@@ -63,7 +64,12 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
       running.delete(stop);
       for (const timer of [timeout, grace]) clearTimeout(timer);
       for (const stream of [child.stdout, child.stderr]) stream?.destroy();
-      rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+      try {
+        rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
+      } catch (error) {
+        // Windows removes no folder that a process still uses.
+        take(`${folder} is left behind: ${error.message}\n`);
+      }
       const seconds = (performance.now() - started) / 1000;
       resolve({ status: isLate ? null : status, output: Buffer.concat(pieces).toString(), seconds });
     };
@@ -80,4 +86,18 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
     });
     child.once("close", finish);
   });
+}
+
+/** Signals a job and all that it has started. On Windows, each signal kills. */
+function signalTree({ pid, exitCode, signalCode }, signal) {
+  if (isWindows) {
+    // The ID of an ended process may be another's by now. Its children have ended with it.
+    if (exitCode === null && signalCode === null) spawnSync("taskkill", ["/pid", String(pid), "/t", "/f"], { stdio: "ignore" });
+    return;
+  }
+  try {
+    process.kill(-pid, signal);
+  } catch {
+    // The whole group has ended.
+  }
 }

@@ -2,7 +2,7 @@
 //
 //   tiers.mjs chooses the jobs ─► bundle.mjs ─► schedule.mjs ─► commands.mjs ─► job.mjs ─► report.mjs
 import { rmSync, watch } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { parseArgs } from "node:util";
 import { installPackages } from "../setup/packages.mjs";
 import { root, runScript, thisRuntime } from "../setup/process.mjs";
@@ -48,7 +48,7 @@ function parseOptions() {
   };
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
-    const filters = positionals.map((filter) => filter.replace(/^(?:.*\/)?tests\//, ""));
+    const filters = positionals.map((filter) => filter.replaceAll(sep, "/").replace(/^(?:.*\/)?tests\//, ""));
     const tier = values.long ? "long" : values.all ? "all" : "default";
     if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
@@ -102,7 +102,7 @@ async function watchAndRun(choose, options) {
   let wake = () => {};
   for (const folder of ["core", "adapters", "plugins", "tests"])
     watch(folder, { recursive: true }, (_, name) => {
-      edited.add(join(folder, name ?? ""));
+      edited.add(join(folder, name ?? "").replaceAll(sep, "/"));
       wake();
     });
   for (;;) {

@@ -53,7 +53,7 @@ export class Report {
     const having = (wanted) => results.filter(({ verdict }) => verdict === wanted);
     for (const { title, verdict, seconds: took } of results) this.#print(`${seconds(took)}  ${verdict.padEnd(7)}  ${title}`);
     if (!this.#showsOutput)
-      for (const line of new Set(results.flatMap(({ output }) => output.match(/(?:SKIPPED|MEASURED): .*/g) ?? [])))
+      for (const line of new Set(results.flatMap(({ output }) => output.match(/(?:SKIPPED|NOT APPLICABLE|MEASURED): .*/g) ?? [])))
         this.#print(line);
     for (const { title, reason, output } of having("failed")) {
       this.#print(`\nFAILED ${title}: ${reason}`);

@@ -11,7 +11,8 @@ export async function runtimeVersions() {
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
 export async function installSystemPrograms(tier) {
   for (const name of runtimeNames) await runtimePath(name);
-  const ofTier = tier === "long" ? ["scripts/nomad-and-vault", "scripts/kubernetes"] : ["scripts/kubernetes --helm"];
+  const ofTier =
+    tier === "long" ? ["scripts/nomad-and-vault", "scripts/kubernetes", "scripts/wine"] : ["scripts/kubernetes --helm"];
   const programs = tier === "long" ? "scripts/programs --long" : "scripts/programs";
   for (const script of [programs, "scripts/peers", "scripts/go-client", "scripts/promtool", "scripts/minio", ...ofTier])
     if (spawnSync(script, { shell: true, stdio: ["ignore", "ignore", "inherit"] }).status !== 0)

@@ -16,6 +16,10 @@ const ofConsul121 = /^interop\/consul-1\.21\//;
  * test takes longer than most unit tests.
  */
 const rows = [
+  // These run the whole default tier, which uses every core.
+  { files: /^systems\/.*-tests$/, once: "long", only: "node", runsAlone: true },
+  // Only this tier installs Wine.
+  { files: /^systems\//, once: "long", only: "node" },
   { files: /^history\/checkers$/, once: "default" },
   { files: /^history\//, once: "long" },
   { files: /^soak\/verdict$/, once: "default" },
@@ -119,7 +123,7 @@ const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-dir
 const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 
 /** These tests download packages, possibly through a proxy with a private certificate authority. */
-const downloads = /^(?:targets|kubernetes)\/|^docs\/(?:readme|examples)$|^program\/package$|docs-site$|workerd$/;
+const downloads = /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples)$|^program\/package$|docs-site$|workerd$/;
 
 const defaultGates = ["types", "lint", "style", "reference"];
 

@@ -14,7 +14,7 @@ export interface Cleanup {
 }
 
 /** Like `it`, but `after` runs before the next test on every runtime, the last one first. */
-export function itWithCleanup(name: string, body: (test: Cleanup) => Promise<void>): void {
+export function itWithCleanup(name: string, body: (test: Cleanup) => unknown): void {
   it(name, async () => {
     const steps: (() => unknown)[] = [];
     try {
@@ -23,6 +23,26 @@ export function itWithCleanup(name: string, body: (test: Cleanup) => Promise<voi
       for (const clean of steps) await clean();
     }
   });
+}
+
+/**
+ * Like {@link itWithCleanup}, for a test that cannot apply on Windows or macOS. There it is skipped
+ * with its reason, also with CI=true. `describe` has no such form, because the runners would not
+ * count its tests.
+ */
+export function itExceptOn(
+  reasons: { readonly win32?: string; readonly darwin?: string },
+  name: string,
+  body: (test: Cleanup) => unknown,
+): void {
+  const { platform } = process;
+  const reason = platform === "win32" || platform === "darwin" ? reasons[platform] : undefined;
+  if (reason === undefined) itWithCleanup(name, body);
+  else {
+    // scripts/testing/commands.mjs counts these lines.
+    console.log(`NOT APPLICABLE: ${name}: ${reason}`);
+    it(name, { skip: reason }, () => {});
+  }
 }
 
 const traps: readonly [object, string][] = [

@@ -61,6 +61,11 @@ export function findPromtool(): Found {
   return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/promtool brings it)");
 }
 
+/** Like {@link findPeer}, for the file that marks a complete installation of Wine. */
+export function findWine(): Found {
+  return findAmongPeers(["wine/installed"], "Wine is not there (scripts/wine brings it)");
+}
+
 function findAmongPeers(candidates: readonly string[], missing: string): Found {
   const folder = process.env["PEERS"] ?? join(homedir(), ".peers");
   const path = candidates.map((candidate) => join(folder, candidate)).find((candidate) => existsSync(candidate));

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
 import { waitFor, withWaitLimit } from "./wait-limit.ts";
-import { type Finished, missingProgram, root, run, temporaryFolder } from "./system.ts";
+import { type Finished, missingProgram, root, run, runtimeCommand, temporaryFolder } from "./system.ts";
 
 export { freePorts };
 export * from "./system.ts";
@@ -22,6 +22,13 @@ const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 export const consulPath = process.env["CONSUL_AS_EXECUTABLE"]
   ? copiedAlone(execFileSync(join(root, "scripts/executable"), [runtime], { encoding: "utf8" }).trim())
   : join(root, "scripts/consul");
+
+/** The words that run `consul ARGS` on any system: `run(...consulCommand(args))`. */
+export function consulCommand(args: readonly string[], path = consulPath): [program: string, args: string[]] {
+  if (process.platform !== "win32" || path !== join(root, "scripts/consul")) return [path, [...args]];
+  const [program, ...flags] = runtimeCommand();
+  return [program, [...flags, `${path}.cjs`, ...args]];
+}
 
 /** Inside the clone, an executable could find libraries that a user's machine lacks. */
 function copiedAlone(executable: string): string {
@@ -143,7 +150,7 @@ export class RunningAgent {
         : [`-bind=${address}`, `-client=${address}`];
     // Since Consul 1.14, every server also listens on this port, by default 8503.
     if (process.env["TEST_GRPC_TLS_PORT"]) flags.push(`-hcl=ports { grpc_tls = ${(await freePorts(1))[0]} }`);
-    const child = spawn(options.command ?? consulPath, ["agent", ...(options.args ?? ["-dev"]), ...flags], {
+    const child = spawn(...consulCommand(["agent", ...(options.args ?? ["-dev"]), ...flags], options.command), {
       cwd: options.cwd ?? tmpdir(),
       env: { ...process.env, ...options.env },
       stdio: ["ignore", "pipe", "pipe"],
@@ -197,7 +204,7 @@ export class RunningAgent {
   }
 
   consul(args: readonly string[], stdin?: string): Promise<Finished> {
-    return run(consulPath, args, {
+    return run(...consulCommand(args), {
       ...(stdin === undefined ? {} : { stdin }),
       env: { CONSUL_HTTP_ADDR: `${this.address}:${this.ports.http}` },
     });

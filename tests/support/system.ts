@@ -17,7 +17,8 @@ export const otherLoopback: { readonly otherAddress?: string } =
 /** The path of a program, as a shell finds it. */
 export function findProgram(name: string): string | undefined {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
-  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
+  const file = process.platform === "win32" ? `${name}.exe` : name;
+  return folders.map((folder) => join(folder, file)).find((path) => existsSync(path));
 }
 
 /** The reason to skip a test that needs this program, or false. */
@@ -29,8 +30,11 @@ export function missingProgram(name: string, debianPackage: string): string | fa
   return reason;
 }
 
+const thisRuntime = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
+
 /** The path of a runtime: the user's own, or the one that scripts/test has downloaded. */
 export function runtimeProgram(name: string): string {
+  if (name === thisRuntime) return process.execPath;
   return findProgram(name) ?? join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
 }
 
