@@ -14,9 +14,14 @@ export interface ProcessTree {
   readonly child: ChildProcess;
   /** Does nothing after the child's event "close". */
   readonly signal: RunningCommand["signal"];
+  /** The exit code, once the child has ended without a signal. */
+  code(): number;
 }
 
-export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: Invocation, stdio: IOType[]): ProcessTree {
+/** The ERRORLEVEL of cmd after a command that it did not find. */
+const notFoundByCmd = 9009;
+
+export function spawnTree({ argv: [file, ...args], isMissing, ...options }: Invocation, stdio: IOType[]): ProcessTree {
   const isWindows = process.platform === "win32";
   // The library is opened first, because the job misses what the child starts before it joins.
   const kernel = isWindows ? openKernel() : undefined;
@@ -30,9 +35,10 @@ export function spawnTree({ argv: [file, ...args], isMissing: _, ...options }: I
   });
   let isOver = child.pid === undefined;
   child.once("close", () => (isOver = true));
-  const killJob = kernel && !isOver ? assignToJob(kernel, child) : undefined;
-  const send: ProcessTree["signal"] = isWindows ? (killJob ?? (() => taskkill(child))) : (name) => signalGroup(child, name);
-  return { child, signal: (name) => void (isOver || send(name)) };
+  const job = kernel && !isOver ? assignToJob(kernel, child) : undefined;
+  const send: ProcessTree["signal"] = isWindows ? (job?.kill ?? (() => taskkill(child))) : (name) => signalGroup(child, name);
+  const code = (): number => (isMissing && child.exitCode === 1 ? notFoundByCmd : job?.code[0] || (child.exitCode ?? -1));
+  return { child, code, signal: (name) => void (isOver || send(name)) };
 }
 
 /** Without a job object, only descendants whose parents still run can be found. */
@@ -47,6 +53,7 @@ const signatures = {
   AssignProcessToJobObject: { parameters: ["usize", "usize"], result: "i32" },
   SetInformationJobObject: { parameters: ["usize", "i32", "buffer", "u32"], result: "i32" },
   TerminateJobObject: { parameters: ["usize", "u32"], result: "i32" },
+  GetExitCodeProcess: { parameters: ["usize", "buffer"], result: "i32" },
   CloseHandle: { parameters: ["usize"], result: "i32" },
 } as const;
 type Kernel = Record<keyof typeof signatures, (...args: unknown[]) => number | bigint>;
@@ -61,17 +68,17 @@ function openKernel(): Kernel | undefined {
   return opened.kernel;
 }
 
-const setQuotaAndTerminate = 0x101;
+const querySetQuotaAndTerminate = 0x1101;
 const killOnJobClose = 0x2000;
 /** JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in words of 32 bits. */
 const limits = { class: 9, words: 36, flagsAt: 4 };
 
-/** Returns the function that kills the job. Windows kills it, too, if this process dies. */
-function assignToJob(kernel: Kernel, child: ChildProcess): (() => void) | undefined {
+/** Windows kills the job if this process dies. */
+function assignToJob(kernel: Kernel, child: ChildProcess) {
   const job = kernel.CreateJobObjectW(0, 0);
-  const handle = kernel.OpenProcess(setQuotaAndTerminate, 0, child.pid);
+  const handle = kernel.OpenProcess(querySetQuotaAndTerminate, 0, child.pid);
   const isAssigned = kernel.AssignProcessToJobObject(job, handle) !== 0;
-  kernel.CloseHandle(handle);
+  const code = new Uint32Array(1);
   const setFlags = (flags: number): unknown =>
     kernel.SetInformationJobObject(
       job,
@@ -83,7 +90,9 @@ function assignToJob(kernel: Kernel, child: ChildProcess): (() => void) | undefi
   child.once("close", () => {
     // A command that has ended by itself may leave programs running, as on Unix.
     setFlags(0);
-    kernel.CloseHandle(job);
+    // Bun reports only the lowest 8 bits, so a check that exits with 256 would pass.
+    kernel.GetExitCodeProcess(handle, code);
+    for (const each of [job, handle]) kernel.CloseHandle(each);
   });
-  return isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined;
+  return { code, kill: isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined };
 }

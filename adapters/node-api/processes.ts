@@ -13,7 +13,7 @@ import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { isResourceExhaustion, processStartError } from "./go-errors.ts";
-import { type Invocation, invocationOf, programOf } from "./invocation.ts";
+import { invocationOf, programOf } from "./invocation.ts";
 import { startGroup } from "./process-group.ts";
 import { type ProcessTree, spawnTree } from "./process-tree.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
@@ -23,8 +23,6 @@ import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
  * two polls, only children that the command left behind can still write, and the output is cut off.
  */
 const strayQuietMillis = 1_000;
-/** The ERRORLEVEL of cmd after a command that it did not find. */
-const notFoundByCmd = 9009;
 
 /** `ProcessRunner` over node:child_process. */
 export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
@@ -90,12 +88,12 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
       () => output.bytesTotal,
       () => killedFor !== undefined,
     );
-    child.on("close", (code, signal) => {
+    child.on("close", (_, signal) => {
       const said = { output: output.bytes(), outputBytesTotal: output.bytesTotal };
       if (killedFor === "timeout") finish({ kind: "timeout", ...said });
       else if (killedFor === "cancel") finish(cancelled(cancel));
       else if (signal !== null) finish({ kind: "signalled", signal, ...said });
-      else finish({ kind: "exited", code: code ?? -1, ...said, ...(errors && { errors: errors.bytes() }) });
+      else finish({ kind: "exited", code: tree.code(), ...said, ...(errors && { errors: errors.bytes() }) });
     });
   });
 }
@@ -103,10 +101,9 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
 function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): RunningCommand {
   const file = programOf(argv);
   const out = output === "inherit" ? "inherit" : "pipe";
-  let invocation: Invocation;
   let tree: ProcessTree;
   try {
-    invocation = invocationOf(argv, env);
+    let invocation = invocationOf(argv, env);
     // Both outputs of a shell go into one pipe, so that their lines stay in order.
     if ("line" in argv && out === "pipe" && process.platform !== "win32")
       invocation = { ...invocation, argv: ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', ...invocation.argv] };
@@ -120,7 +117,6 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
   }
   const { child, signal } = tree;
   if (out === "inherit" && process.platform === "win32") child.once("exit", () => signal("SIGKILL"));
-  const codeOf = (code: number | null): number => (code === 1 && invocation.isMissing ? notFoundByCmd : (code ?? -1));
   let piecesPassed = 0;
   const passing = async (piece: Bytes): Promise<void> => {
     if (output !== "inherit") await output(piece);
@@ -129,8 +125,8 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
   const closed = new Promise<ProcessExit>((resolve) => {
     child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
     cutStrayOutput(clock, child, () => piecesPassed);
-    child.on("close", (code, signal) =>
-      resolve(signal === null ? { kind: "exited", code: codeOf(code) } : { kind: "signalled", signal }),
+    child.on("close", (_, signal) =>
+      resolve(signal === null ? { kind: "exited", code: tree.code() } : { kind: "signalled", signal }),
     );
   });
   const passed = output === "inherit" ? [] : [child.stdout, child.stderr].map((stream) => passOn(stream, passing));

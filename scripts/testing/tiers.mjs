@@ -73,7 +73,7 @@ const rows = [
 
   // These are the contracts of the ports. The rest of the folder connects several whole agents.
   {
-    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|paused|keep-alive|early-reset|embed)$/,
+    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|paused|keep-alive|early-reset|stop-events|embed)$/,
     once: "default",
     everywhere: "all",
   },

@@ -155,6 +155,11 @@ export function processesContract(subject: Subject<"processes">): void {
       );
     });
 
+    claim(subject, "Processes.run reports all bits of an exit code that the system keeps", async () => {
+      const result = await run({ line: "exit 256", shell: "system" });
+      assert.equal(result.kind === "exited" && result.code, isWindows ? 256 : 0);
+    });
+
     claim(subject, "Processes.run compares the names of variables as the system does", async () => {
       const result = await runScript("out(process.env.PATH);", { env: { path: "other" } });
       assert.equal(said(result), isWindows ? "other" : process.env["PATH"]);

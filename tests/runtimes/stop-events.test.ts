@@ -3,18 +3,18 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { script } from "../../support/child-script.ts";
-import { assert, type Cleanup, describe, itWithCleanup } from "../../support/harness.ts";
-import { root } from "../../support/system.ts";
+import { script } from "../support/child-script.ts";
+import { assert, type Cleanup, describe, itWithCleanup } from "../support/harness.ts";
+import { root } from "../support/program.ts";
 
 function startClient(test: Cleanup, rest: string) {
   const [file, ...args] = script(`
-    import { createClient } from "${pathToFileURL(join(root, "dist/client.mjs"))}";
+    import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
     // Otherwise the registration's own timer would keep the process alive.
     const { setTimeout: after } = globalThis;
     globalThis.setTimeout = (act, delay) => (delay > 1000 ? after(act, delay).unref() : after(act, delay));
-    const fetch = async (url) => (String(url.url ?? url).includes("/deregister/") && out("deregistered"), Response.json({}));
-    const registration = await createClient({ fetch }).register({ name: "web", port: 80 });
+    const fetch = async (url) => (String(url.url ?? url).includes("/deregister/") && out("deregistered"), Response.json([], { headers: { "X-Consul-Index": "1" } }));
+    const registration = await createClient({ fetch, shutdownDelay: 0 }).register({ name: "web", port: 80 });
     ${rest}`);
   const child = spawn(file, args, { stdio: ["ignore", "pipe", "inherit", "ipc"] });
   test.after(() => child.kill("SIGKILL"));
