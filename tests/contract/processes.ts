@@ -161,8 +161,10 @@ export function processesContract(subject: Subject<"processes">): void {
     });
 
     claim(subject, "Processes.run compares the names of variables as the system does", async () => {
-      const result = await runScript("out(process.env.PATH);", { env: { path: "other" } });
-      assert.equal(said(result), isWindows ? "other" : process.env["PATH"]);
+      process.env["TEST_CASE"] = "inherited";
+      const result = await runScript("out(process.env.TEST_CASE);", { env: { test_case: "added" } });
+      delete process.env["TEST_CASE"];
+      assert.equal(said(result), isWindows ? "added" : "inherited");
     });
 
     claim(subject, "Processes.start tells a program that the shell did not find from one that failed", async () => {

@@ -10,9 +10,6 @@ import { root } from "../support/program.ts";
 function startClient(test: Cleanup, rest: string) {
   const [file, ...args] = script(`
     import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
-    // Otherwise the registration's own timer would keep the process alive.
-    const { setTimeout: after } = globalThis;
-    globalThis.setTimeout = (act, delay) => (delay > 1000 ? after(act, delay).unref() : after(act, delay));
     const fetch = async (url) => (String(url.url ?? url).includes("/deregister/") && out("deregistered"), Response.json([], { headers: { "X-Consul-Index": "1" } }));
     const registration = await createClient({ fetch, shutdownDelay: 0 }).register({ name: "web", port: 80 });
     ${rest}`);
@@ -25,7 +22,7 @@ function startClient(test: Cleanup, rest: string) {
 
 describe("stop events", () => {
   itWithCleanup("the client deregisters and exits at the message `shutdown`", async (test) => {
-    const { child, ended } = startClient(test, 'setInterval(() => {}, 1000); process.send("ready");');
+    const { child, ended } = startClient(test, 'process.send("ready");');
     await once(child, "message");
     child.send("shutdown");
     assert.deepEqual(await ended, [143, "deregistered"]);
@@ -39,7 +36,7 @@ describe("stop events", () => {
     assert.deepEqual(await ended, [0, "deregistered and heard"]);
   });
 
-  itWithCleanup("the client's message listener does not keep a process alive", async (test) => {
-    assert.equal((await startClient(test, "").ended)[0], 0);
+  itWithCleanup("the client's message listener does not keep a process alive after its last registration", async (test) => {
+    assert.equal((await startClient(test, "await registration.deregister();").ended)[0], 0);
   });
 });

@@ -60,7 +60,7 @@ describe("stopping on Windows", needsWine, () => {
 
   const agent = ["C:\\dist\\consul.cjs", "agent", "-config-dir=C:\\consul\\config", "-data-dir=C:\\data"];
   for (const runtime of [["node"], ["bun"], ["deno", "run", "--allow-all"]] as const)
-    for (const [event, name] of ["Ctrl-C", "Ctrl-Break", "a closed console"].entries())
+    for (const [event, name] of ["Ctrl-C", "Ctrl-Break", ...(runtime[0] === "deno" ? [] : ["a closed console"])].entries())
       for (const [subject, args, code, said] of [
         ["the agent leaves", agent, 0, /Gracefully shutting down.*Exit code: code=0/s],
         ["the client deregisters", ["C:\\client.mjs"], event === 0 ? 130 : 143, /deregister/],

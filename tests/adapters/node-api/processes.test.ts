@@ -7,6 +7,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
+/** A command can write so much and exit although nobody reads. */
+const pipeBytes = process.platform === "linux" ? 100_000 : 2_000;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Waits until the process no longer exists in the system, so that its end has been seen here. */
@@ -34,7 +36,7 @@ describe("output after the end of a command", () => {
     });
     let bytes = 0;
     const running = createProcesses(clock, new ExhaustionRetrier(clock, silent)).start({
-      argv: script('out("first"); out(new Uint8Array(100_000));'),
+      argv: script(`out("first"); out(new Uint8Array(${pipeBytes}));`),
       env: {},
       stdin: "none",
       output: async (piece) => {
@@ -49,7 +51,7 @@ describe("output after the end of a command", () => {
     for (let seconds = 0; seconds < 60; seconds++) await clock.advance(1_000);
     go();
     assert.deepEqual(await running.ended, { kind: "exited", code: 0 });
-    assert.equal(bytes, 100_005);
+    assert.equal(bytes, pipeBytes + 5);
   });
 
   it("processes.start reports the exit although a silent orphaned child keeps the output open", async () => {
