@@ -1,7 +1,7 @@
 // Finds Node, Bun and Deno, and runs scripts on them. The user's own come first; a missing Bun or
 // Deno is downloaded.
-import { realpathSync } from "node:fs";
-import { join } from "node:path";
+import { statSync } from "node:fs";
+import { basename, join } from "node:path";
 import { exitWithParent, replaceProcess } from "../../adapters/node/launcher/replace-process.mjs";
 import { chosenRuntime, findProgram, isWindows, root, thisRuntime } from "./process.mjs";
 import { installTool } from "./tools.mjs";
@@ -14,12 +14,16 @@ const oldest = { node: "20.12.0", bun: "1.3.4", deno: "2.8.0" };
 /** The npm packages of Bun and Deno come from their makers, and have their programs here. */
 const packagedPrograms = { bun: "bun/bin/bun.exe", deno: isWindows ? "deno/deno.exe" : "deno/deno" };
 
+// Where Node is missing, `bun run` and `deno task` put a link named "node" to themselves in PATH.
+// On Windows it is a hard link, and Bun has none of its own commands under that name.
+if (thisRuntime === "bun" && basename(process.execPath) === "node.exe") process.execPath = process.env.npm_execpath;
+const fileId = (path) => statSync(path, { bigint: true }).ino;
+
 /** Resolves with the path of a runtime. */
 export async function runtimePath(name) {
   if (name === thisRuntime) return process.execPath;
   const own = findProgram(name, [".exe"]);
-  // Where Node is missing, `bun run` and `deno task` put a link named "node" to themselves in PATH.
-  if (own !== undefined && realpathSync(own) !== realpathSync(process.execPath)) return own;
+  if (own !== undefined && fileId(own) !== fileId(process.execPath)) return own;
   if (name === "node") throw new Error("Node.js is not in PATH; install it from https://nodejs.org");
   return join(await installTool(name), "node_modules", packagedPrograms[name]);
 }
