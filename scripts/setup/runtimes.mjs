@@ -16,7 +16,8 @@ const packagedPrograms = { bun: "bun/bin/bun.exe", deno: isWindows ? "deno/deno.
 
 // Where Node is missing, `bun run` and `deno task` put a link named "node" to themselves in PATH.
 // On Windows it is a hard link, and Bun has none of its own commands under that name.
-if (thisRuntime === "bun" && basename(process.execPath) === "node.exe") process.execPath = process.env.npm_execpath;
+if (thisRuntime === "bun" && basename(process.execPath) === "node.exe")
+  process.execPath = process.env.npm_execpath || findProgram("bun", [".exe"]);
 const fileId = (path) => statSync(path, { bigint: true }).ino;
 
 /** Resolves with the path of a runtime. */

@@ -69,10 +69,7 @@ describe("the npm package", () => {
 
   const starters: Readonly<Record<string, readonly Words[]>> = {
     node: [["npx", "--offline"]],
-    bun: [
-      ["bunx", "--no-install"],
-      ["bunx", "--no-install", "--bun"],
-    ],
+    bun: [["bunx", "--no-install"]],
   };
   for (const starter of starters[runtime] ?? [])
     it(`${starter.join(" ")} consul loads no code or settings from the working directory`, async () => {

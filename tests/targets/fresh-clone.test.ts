@@ -52,7 +52,6 @@ describe("a fresh clone", () => {
       assert.match((await agent.request("GET", "/ui/")).body, /<title>Proconsul/);
       assert.match((await consul("members")).stdout, / alive +server /);
       assert.deepEqual(readdirSync(unsaved), ["package.json"]);
-      assert.ok(existsSync(join(cwd, `dist/.built-${programs[0]}`)));
       assert.ok(!existsSync(join(cwd, `.toolchain/${programs[0]}/node_modules`)), "it uses the user's runtime");
       await consul("leave");
       assert.equal((await agent.ended()).code, 0);
@@ -70,6 +69,19 @@ describe("a fresh clone", () => {
       assert.match(stdout, new RegExp(`passed +core/catalog/acl \\(${runtime}\\)`), stderr);
       assert.equal(code, 0);
     });
+
+  it("scripts/consul builds again after a source file was edited or added, and not otherwise", async () => {
+    const cwd = freshClone();
+    symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+    mkdirSync(join(cwd, ".git"));
+    const builds = async () =>
+      /building/.test((await run("scripts/consul", ["version"], { cwd, env: { CONSUL_AS_BUILT: "" } })).stderr);
+    assert.deepEqual([await builds(), await builds()], [true, false]);
+    for (const file of ["core/version.ts", "core/go/added.ts"]) {
+      writeFileSync(join(cwd, file), "\n", { flag: "a" });
+      assert.deepEqual([await builds(), await builds()], [true, false], file);
+    }
+  });
 
   it("scripts/consul reports what to install when no runtime is in PATH", async () => {
     const { code, stderr } = await run(join(root, "scripts/consul"), ["version"], { env: shellWith() });

@@ -1,19 +1,23 @@
 /** The command of the npm package (adapters/node/launcher). */
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, run, temporaryFolder } from "../support/program.ts";
+import { freePorts, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const consul = join(root, "dist/consul.cjs");
 
 /** Runs a command, and returns the value of `expression` at its end, and the command's output. */
 async function inspect(args: readonly string[], expression: string, env: Record<string, string> = {}) {
   const spy = join(temporaryFolder(), "spy.cjs");
-  writeFileSync(spy, `process.on("exit", () => require("fs").writeSync(2, String(${expression})))`);
+  writeFileSync(spy, `process.on("exit", () => require("fs").writeSync(2, ${expression} + "\\0"))`);
   const options = `--require=${spy} ${env["NODE_OPTIONS"] ?? ""}`;
   const { stdout, stderr } = await run(consul, args, { env: { ...env, NODE_OPTIONS: options } });
-  return { stdout, value: stderr };
+  // A parent that has started Node again ends last.
+  return { stdout, value: stderr.split("\0")[0] as string };
 }
 
 describe("a short command on Node", () => {
@@ -38,10 +42,12 @@ describe("a short command on Node", () => {
     assert.doesNotMatch(value, /^NativeModule (crypto|tls|http|zlib|child_process)$/m);
   });
 
-  it("the npm launcher hides NODE_EXTRA_CA_CERTS from Node's startup but passes it to child processes", async () => {
+  it("scripts/consul hides NODE_EXTRA_CA_CERTS from Node's startup but passes it to child processes", async () => {
     await using agent = await createAgent();
     const words = ["lock", `-http-addr=${agent.url}`, "a", "env | grep -e NODE_EXTRA -e CONSUL_EXTRA"];
-    const { stdout, stderr } = await run(consul, words, { env: { NODE_EXTRA_CA_CERTS: "/missing.pem" } });
+    const { stdout, stderr } = await run(join(root, "scripts/consul"), words, {
+      env: { CONSUL_RUNTIME: "node", NODE_EXTRA_CA_CERTS: "/missing.pem" },
+    });
     assert.equal(stdout, "NODE_EXTRA_CA_CERTS=/missing.pem\n");
     assert.equal(stderr, ""); // Node warns of a missing file
   });
@@ -62,4 +68,59 @@ describe("the heap of an agent on Node", () => {
     const flags = await flagsWith({ CONSUL_MEMORY_MIB: "400", NODE_OPTIONS: "--max-old-space-size=500" });
     assert.match(flags, /--max-semi-space-size=4$/);
   });
+});
+
+describe("an agent that the npm launcher has started as a child, as on Windows and Node 20", () => {
+  /** With an IPC channel, the agent is a child on every release of Node. */
+  async function start(entry = consul, runtime = "node") {
+    const ports = await freePorts(5);
+    const flags = ["http", "dns", "server", "serf-lan", "serf-wan"].map((name, at) => `-${name}-port=${ports[at]}`);
+    const args = ["agent", "-dev", "-hcl=skip_leave_on_interrupt=false", ...flags];
+    const env = { ...process.env, CONSUL_RUNTIME: runtime };
+    const parent = fork(entry, args, { execArgv: [], silent: true, detached: true, env });
+    process.once("exit", () => parent.kill("SIGKILL"));
+    let output = "";
+    parent.stdout?.on("data", (chunk) => (output += chunk));
+    // The pipes close when the agent has ended, too.
+    const closed = once(parent, "close");
+    const logged = (line: string) =>
+      waitFor(
+        async () => output,
+        (text) => text.includes(line),
+      );
+    await logged("Consul agent running!");
+    return { parent, closed, logged };
+  }
+
+  it("SIGHUP to the launcher reloads its agent, and SIGTERM ends both with the agent's exit code", async () => {
+    const { parent, closed, logged } = await start();
+    parent.kill("SIGHUP");
+    await logged("Reloading configuration");
+    parent.kill("SIGTERM");
+    assert.deepEqual(await closed, [1, null]);
+    await logged("shutdown complete");
+  });
+
+  it("Ctrl-C reaches the launcher's agent once, so that it leaves in order", async () => {
+    const { parent, closed } = await start();
+    process.kill(-(parent.pid as number), "SIGINT");
+    assert.deepEqual(await closed, [0, null]);
+  });
+
+  for (const runtime of ["node", "bun", "deno"])
+    it(`SIGKILL to scripts/consul.cjs also ends its agent on ${runtime}`, async () => {
+      const { parent, closed } = await start(join(root, "scripts/consul.cjs"), runtime);
+      parent.kill("SIGKILL");
+      assert.deepEqual(await closed, [null, "SIGKILL"]);
+    });
+});
+
+it("an agent on Node keeps the process ID of scripts/consul, and has its flags", async () => {
+  const [plugin, pidFile] = ["flags.mjs", "pid"].map((name) => join(temporaryFolder(), name)) as [string, string];
+  writeFileSync(plugin, 'console.log(String(process.execArgv)); export default { name: "flags" };');
+  const args = ["-dev", `-plugin=${plugin}`, `-pid-file=${pidFile}`];
+  const agent = await RunningAgent.start({ args, env: { CONSUL_RUNTIME: "node" }, ready: /Consul agent running/ });
+  assert.match(agent.output, /--max-semi-space-size=4/);
+  assert.equal(Number(readFileSync(pidFile, "utf8")), agent.pid);
+  await agent.stop();
 });
