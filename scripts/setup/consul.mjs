@@ -4,13 +4,15 @@ import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync } from "no
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { replaceProcess } from "../../adapters/node/launcher/replace-process.mjs";
-import { chosenRuntime, isWindows, root } from "./process.mjs";
+import { chosenRuntime, findProgram, isWindows, root, thisRuntime } from "./process.mjs";
 import { runtimePath, scriptCommand } from "./runtimes.mjs";
 
 /** Installs and builds in another process, whose memory an agent then does not keep. */
 export function prepare() {
   const [program, ...args] = scriptCommand(join(root, "scripts/prepare.mjs"));
-  if (spawnSync(program, args, { cwd: root, stdio: ["ignore", "ignore", "inherit"] }).status !== 0) process.exit(1);
+  // The build is the same on every runtime, but some systems package Node without npm.
+  const env = { ...process.env, CONSUL_RUNTIME: findProgram("npm") ? thisRuntime : chosenRuntime() };
+  if (spawnSync(program, args, { cwd: root, env, stdio: ["ignore", "ignore", "inherit"] }).status !== 0) process.exit(1);
 }
 
 /** Runs `consul` with these arguments on the chosen runtime, in the place of this process. */
