@@ -117,14 +117,17 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
   }
   const { child, signal } = tree;
   if (out === "inherit" && process.platform === "win32") child.once("exit", () => signal("SIGKILL"));
-  let piecesPassed = 0;
+  let progress = 0;
+  let piecesPending = 0;
   const passing = async (piece: Bytes): Promise<void> => {
-    if (output !== "inherit") await output(piece);
-    piecesPassed++;
+    piecesPending++;
+    if (output !== "inherit") await output(piece).finally(() => piecesPending--);
+    progress++;
   };
   const closed = new Promise<ProcessExit>((resolve) => {
     child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
-    cutStrayOutput(clock, child, () => piecesPassed);
+    // A busy receiver counts as progress, because a runtime need not read ahead meanwhile.
+    cutStrayOutput(clock, child, () => (progress += piecesPending));
     child.on("close", (_, signal) =>
       resolve(signal === null ? { kind: "exited", code: tree.code() } : { kind: "signalled", signal }),
     );

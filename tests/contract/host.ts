@@ -94,25 +94,28 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
     });
 
     claim(subject, "Host.onSignal calls its listener until it is cancelled", async () => {
+      // On Windows, no process can signal itself and live.
+      const signal = host.platform === "win32" ? "SIGTERM" : "SIGHUP";
+      const raise = () => (signal === "SIGTERM" ? process.emit("SIGBREAK", "SIGBREAK") : process.kill(process.pid, signal));
       const controller = new AbortController();
       const received = deferred<void>();
       // Waiting for a signal does not keep a process alive, but a timer does.
       const awake = subject.runtime.clock.after(ample, () => {});
       let count = 0;
       host.onSignal(
-        "SIGHUP",
+        signal,
         () => {
           count++;
           received.resolve();
         },
         controller.signal,
       );
-      process.kill(process.pid, "SIGHUP");
+      raise();
       await received.promise;
       controller.abort();
       const again = deferred<void>();
-      host.onSignal("SIGHUP", () => again.resolve());
-      process.kill(process.pid, "SIGHUP");
+      host.onSignal(signal, () => again.resolve());
+      raise();
       await again.promise;
       awake.cancel();
       assert.equal(count, 1);
