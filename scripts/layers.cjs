@@ -57,7 +57,8 @@ const layers = {
     ["plugins/cli", ...optional.map((name) => `plugins/${name}`)],
   ],
   adapters: [
-    ["adapters/client", "adapters/shared", "adapters/memory-network"],
+    ["adapters/shared", "adapters/memory-network"],
+    ["adapters/client"],
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/client/node-http"],

@@ -1,6 +1,6 @@
 /**
- * Functions of the system's libraries, for the few things that no runtime offers. Bun and Deno call them
- * by their own means, and Node through the library koffi.
+ * Functions of the system's libraries, for the few things that no runtime offers. Bun and Deno
+ * call them by their own means, and Node through the library koffi.
  */
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { createRequire, isBuiltin } from "node:module";

@@ -3,7 +3,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { listenTo, terminationEvents } from "../client/stop-events.ts";
+import { listenTo, terminationEvents } from "../shared/stop-events.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { denoFiles } from "./deno-files.ts";

@@ -1,4 +1,4 @@
-/** The events of `process` that ask a program to stop. The agent uses them, too. */
+/** The events of `process` that ask a program to stop, for the commands and the client. */
 
 /** SIGTERM and its equals. On Windows, SIGBREAK is Ctrl-Break, and SIGHUP a closed console. */
 export const terminationEvents = (): readonly string[] => [
