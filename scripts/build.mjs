@@ -1,13 +1,14 @@
 // Builds dist/, which has the program with one entry per runtime. scripts/prepare runs this script.
 import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
-import { basename } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { minify } from "terser";
 import { common } from "./build-options.mjs";
 import { filesBelow, root } from "./setup/process.mjs";
 
 process.chdir(root);
+const outdir = resolve("dist.new");
 
 /** An agent loads about 150 chunks, and few of them need a `require` of their own. */
 function defineRequireIfUsed(file) {
@@ -38,7 +39,7 @@ for (const { types, default: built } of Object.values(exports)) entryPoints[base
 // Builds into another folder first, and then moves it. A program that starts in the meantime
 // finds either the complete old build or the complete new one.
 const stampedBefore = Date.now() / 1000;
-rmSync("dist.new", { recursive: true, force: true });
+rmSync(outdir, { recursive: true, force: true });
 // The rendezvous server is one file without `node:` imports, because it also runs at the edge.
 const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
@@ -49,13 +50,13 @@ await build({
     edge,
     ...Object.fromEntries(["plugin", "features", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
   },
-  outdir: "dist.new",
+  outdir,
   platform: "browser",
   chunkNames: "chunks/web-[hash]",
   banner: {},
   minify: true,
 });
-const portable = { ...common, outdir: "dist.new", platform: "neutral", splitting: false, banner: {} };
+const portable = { ...common, outdir, platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
 await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
 // The client must stay under 7 KB gzipped. Terser saves 350 bytes, and shorter names of properties
@@ -66,52 +67,52 @@ const mangleProps = new RegExp(`^(${internalNames.split(/\s+/).join("|")})$`);
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
 await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, mangleProps, define });
-const minified = await minify(readFileSync("dist.new/client.mjs", "utf8"), {
+const minified = await minify(readFileSync(join(outdir, "client.mjs"), "utf8"), {
   module: true,
   ecma: 2020,
   compress: { passes: 4, lhs_constants: false, unsafe_arrows: true },
 });
-writeFileSync("dist.new/client.mjs", minified.code);
+writeFileSync(join(outdir, "client.mjs"), minified.code);
 const { metafile } = await build({
   ...common,
   metafile: true,
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
   entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
-  outdir: "dist.new",
+  outdir,
   chunkNames: "chunks/[name]-[hash]",
   minifySyntax: true,
   minifyWhitespace: true,
   // Node prints the whole line that threw an uncaught error, above its message.
   lineLimit: 200,
 });
-for (const file of Object.keys(metafile.outputs)) {
+for (const file of Object.keys(metafile.outputs).map((path) => resolve(path))) {
   defineRequireIfUsed(file);
   markAsBuilt(file);
 }
 const nodeFlags = ["adapters/node/launcher/node-flags.ts"];
-await build({ ...common, entryPoints: nodeFlags, outdir: "dist.new", splitting: false, banner: {} });
+await build({ ...common, entryPoints: nodeFlags, outdir, splitting: false, banner: {} });
 await build({
   entryPoints: ["adapters/node/launcher/launcher.ts"],
-  outfile: "dist.new/consul.cjs",
+  outfile: join(outdir, "consul.cjs"),
   format: "cjs",
   platform: "node",
   bundle: true,
   // npm writes its wrappers for Windows from this line.
   banner: { js: "#!/usr/bin/env node" },
 });
-chmodSync("dist.new/consul.cjs", 0o755);
+chmodSync(join(outdir, "consul.cjs"), 0o755);
 // The entry for Bun whose processes are called "consul agent".
-writeFileSync("dist.new/consul", '// @bun\nimport "./consul.cjs";\n');
+writeFileSync(join(outdir, "consul"), '// @bun\nimport "./consul.cjs";\n');
 // Bun gets these instead of the settings in the current folder. Windows has no /dev/null.
-writeFileSync("dist.new/.empty.toml", "");
-writeFileSync("dist.new/.empty.json", "{}");
+writeFileSync(join(outdir, ".empty.toml"), "");
+writeFileSync(join(outdir, ".empty.json"), "{}");
 const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
 const buildScripts = below("scripts").filter((path) => path.startsWith("scripts/build"));
 const sources = [...["core", "adapters", "plugins"].flatMap(below), ...buildScripts, "package.json", "package-lock.json"];
 // Some editors lock a file with a symbolic link that leads nowhere.
-writeFileSync("dist.new/.built", sources.filter(existsSync).join("\n"));
+writeFileSync(join(outdir, ".built"), sources.filter(existsSync).join("\n"));
 // A file that changed during the build must count as newer than the build.
-utimesSync("dist.new/.built", stampedBefore, stampedBefore);
-rmSync("dist", { recursive: true, force: true });
-renameSync("dist.new", "dist");
+utimesSync(join(outdir, ".built"), stampedBefore, stampedBefore);
+rmSync(resolve("dist"), { recursive: true, force: true });
+renameSync(outdir, resolve("dist"));
