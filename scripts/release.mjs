@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { verifySignature } from "./executables/code-signature.mjs";
 import { targets } from "./executables/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "./gates/version.mjs";
 import { executableLicences } from "./licences.mjs";
@@ -21,6 +22,12 @@ function archive(file, top, fill) {
   rmSync(work, { recursive: true });
 }
 
+/** The tar of macOS and Windows lacks the options that make an archive reproducible. */
+function requireGnuTar() {
+  if (!run("tar", ["--version"]).includes("GNU tar"))
+    throw new Error("a release needs GNU tar, but PATH has another tar; build on Linux, or put GNU tar first in PATH");
+}
+
 /** The documents name the runtime that the packages contain, and the tests ran on that one. */
 async function requirePinnedBun() {
   const pinned = JSON.parse(readFileSync("scripts/toolchain/bun/package.json", "utf8")).dependencies.bun;
@@ -31,6 +38,7 @@ async function requirePinnedBun() {
 /** Linux with glibc gets the packages for servers. Other systems get the executable alone. */
 function buildForTarget(target, { folder, name }) {
   const executable = run("scripts/executable", ["bun", "--target", target]).trim();
+  if (target.startsWith("darwin")) verifySignature(readFileSync(executable));
   if (/^linux-\w+$/.test(target)) return run("scripts/server-package", ["--executable", executable, folder]);
   archive(join(folder, `${name}-${target.replace("x64", "amd64")}.tar.gz`), name, (top) => {
     cpSync(executable, join(top, "bin", basename(executable)));
@@ -65,6 +73,7 @@ await runScript("release", async () => {
   process.on("exit", () => rmSync(work, { recursive: true, force: true }));
   const stale = versionedFiles().flatMap(staleVersions);
   if (stale.length > 0) throw new Error(stale.join("\n"));
+  requireGnuTar();
   await requirePinnedBun();
 
   if (positionals.length === 0) rmSync(folder, { recursive: true, force: true });

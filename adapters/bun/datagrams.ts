@@ -5,7 +5,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";
-import { bindErrorCode, errnoOf, goErrorText } from "../node-api/go-errors.ts";
+import { bindErrorCode, errnoOf, socketErrorText } from "../node-api/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
 interface BunSocket {
@@ -82,7 +82,7 @@ async function open(
     return new BunDatagramSocket(socket, batchMax);
   } catch (error) {
     const code = bindErrorCode(error, at.port);
-    throw new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goErrorText(error)}`, cause: error });
+    throw new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${socketErrorText(error, at)}`, cause: error });
   }
 }
 

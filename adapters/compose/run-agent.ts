@@ -316,11 +316,15 @@ interface Sinks {
  */
 function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "syslog" | "stderr">): (level: LogLevel) => void {
   if (!config.enableSyslog) return () => {};
+  if (host.syslog === undefined)
+    throw new AgentError("not-supported", {
+      message: "Cannot log to syslog: that needs Linux. Replace -syslog or enable_syslog with -log-file",
+    });
   let hasFailed = false;
   const take = (line: string): void => {
     const level = /^\S+ \[(\w+)\]/.exec(line)?.[1] ?? "";
     try {
-      host.syslog({ priority: config.syslogFacility * 8 + (severities[level] ?? severityOfOthers), message: line });
+      host.syslog?.({ priority: config.syslogFacility * 8 + (severities[level] ?? severityOfOthers), message: line });
       hasFailed = false;
     } catch (error) {
       if (!hasFailed) host.stderr(`consul: the log does not reach syslog: ${messageOf(error)}\n`);

@@ -1,6 +1,6 @@
 /** Asks the operating system for the value that it changes at each boot. */
-import { grantedEnvironment, readOptionalText } from "./permissions.ts";
-import { outputOf } from "./system-program.ts";
+import { readOptionalText } from "./permissions.ts";
+import { outputOf, windowsProgram } from "./system-program.ts";
 
 const windowsKey = "HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters";
 
@@ -8,6 +8,5 @@ const windowsKey = "HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\M
 export async function bootId(): Promise<string | undefined> {
   if (process.platform === "darwin") return outputOf("/usr/sbin/sysctl", ["-n", "kern.bootsessionuuid"]);
   if (process.platform !== "win32") return readOptionalText("/proc/sys/kernel/random/boot_id")?.trim() || undefined;
-  const program = `${grantedEnvironment()["SystemRoot"] ?? "C:\\Windows"}\\System32\\reg.exe`;
-  return /REG_DWORD\s+(0x\w+)/.exec((await outputOf(program, ["query", windowsKey, "/v", "BootId"])) ?? "")?.[1];
+  return /REG_DWORD\s+(0x\w+)/.exec((await outputOf(windowsProgram("reg"), ["query", windowsKey, "/v", "BootId"])) ?? "")?.[1];
 }

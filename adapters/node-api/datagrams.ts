@@ -10,7 +10,7 @@ import { SocketIoBatcher, type BatchedSocket } from "../shared/batches.ts";
 import { resolveHostAddresses, type LookupOptions } from "../shared/dial.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "./every-address.ts";
-import { bindErrorCode, errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
+import { bindErrorCode, errnoOf, goErrorText, socketErrorText, isResourceExhaustion } from "./go-errors.ts";
 import { requireNetPermission } from "./permissions.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
@@ -62,7 +62,9 @@ function open(
     const refuse = (error: Error): void => {
       socket.close();
       const code = bindErrorCode(error, at.port);
-      reject(new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${goErrorText(error)}`, cause: error }));
+      reject(
+        new AgentError(code, { message: `listen udp ${formatAddress(at)}: bind: ${socketErrorText(error, at)}`, cause: error }),
+      );
     };
     socket.once("error", refuse);
     const library = reuse.reusePort === true ? libraryForReusePort() : undefined;

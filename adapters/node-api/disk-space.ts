@@ -80,5 +80,7 @@ function sumOf(sizes: Iterable<number>): number {
 }
 
 function unlessMissing<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  return call.catch((error: unknown) => (errnoOf(error) === "ENOENT" ? undefined : Promise.reject(error)));
+  // Windows may list a deleted file until its last reader closes it, and denies access to it.
+  const codes = process.platform === "win32" ? ["ENOENT", "EPERM"] : ["ENOENT"];
+  return call.catch((error: unknown) => (codes.includes(errnoOf(error) ?? "") ? undefined : Promise.reject(error)));
 }

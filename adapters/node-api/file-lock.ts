@@ -7,7 +7,7 @@ import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { cLibrary } from "./c-library.ts";
 import { type DenoFile, denoFiles } from "./deno-files.ts";
-import { type FileHandle, type FileSystem, openRegularFile } from "./file-system.ts";
+import { type FileHandle, type FileSystem, openRegularFile, windowsLockFlag } from "./file-system.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
 
@@ -15,8 +15,8 @@ import { isGranted } from "./permissions.ts";
 const flockOperations = { shared: 1 | 4, exclusive: 2 | 4 } as const;
 const wouldBlock = 11;
 
-/** O_EXLOCK, and libuv's UV_FS_O_EXLOCK. With these flags, `open` takes the lock. */
-const lockFlags: Readonly<Record<string, number>> = { darwin: 0x20, freebsd: 0x20, win32: 0x1000_0000 };
+/** O_EXLOCK and its counterpart. With these flags, `open` takes the lock. */
+const lockFlags: Readonly<Record<string, number>> = { darwin: 0x20, freebsd: 0x20, win32: windowsLockFlag };
 const lockFlag = denoFiles === undefined ? lockFlags[process.platform] : undefined;
 const heldCode = process.platform === "win32" ? "EBUSY" : "EAGAIN";
 

@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { denoFiles, withBackgroundWrites } from "./deno-files.ts";
+import { withFullSync } from "./full-sync.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
@@ -20,21 +21,35 @@ export const nodeFileSystem: FileSystem = {
   ...fs,
   readSmall,
   ...(denoFiles && { open: withBackgroundWrites(denoFiles, fs.open) }),
+  ...(process.platform === "darwin" && "Bun" in globalThis && { open: withFullSync(fs.open) }),
 };
 
-/** The same calls, but they wait for a shortage of file descriptors or memory to pass. */
+const isWindows = process.platform === "win32";
+/** Windows flushes only through a handle that may write. Other systems refuse to open one. */
+const directorySyncFlags = isWindows ? "r+" : "r";
+/** libuv's UV_FS_O_EXLOCK, with which Windows shares the file with nobody. */
+export const windowsLockFlag = 0x1000_0000;
+
+/** The same calls, but they wait for free file descriptors or memory, and for a file in use. */
 export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ExhaustionRetrier): FileSystem {
-  const retrying = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
-    return (...args: Args) => resourceExhaustion.outlast(() => call.apply(fileSystem, args));
+  const retrying = <Args extends unknown[], Result>(
+    call: (...args: Args) => Promise<Result>,
+    use: "open" | "change" = "open",
+  ) => {
+    return (...args: Args) => resourceExhaustion.outlastForFile(use, () => call.apply(fileSystem, args));
   };
   return {
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
-    open: retrying(fileSystem.open),
+    // A lock that is held is an answer, which its caller needs at once.
+    open: (path, flags, mode) =>
+      Number(flags) & windowsLockFlag
+        ? resourceExhaustion.outlast(() => fileSystem.open(path, flags, mode))
+        : retrying(fileSystem.open)(path, flags, mode),
     readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
     readSmall: retrying(fileSystem.readSmall),
-    rename: retrying(fileSystem.rename),
+    rename: retrying(fileSystem.rename, "change"),
     statfs: fileSystem.statfs,
-    unlink: retrying(fileSystem.unlink),
+    unlink: retrying(fileSystem.unlink, "change"),
   };
 }
 
@@ -44,7 +59,8 @@ export function writeGatedFileSystem(fileSystem: FileSystem, permit: () => Promi
     return (...args: Args) => permit().then(() => call.apply(fileSystem, args));
   };
   const open = guarded(fileSystem.open);
-  const onlyReads = (flags: unknown): boolean => flags === "r" || flags === (openFlags.read | (constants.O_NONBLOCK ?? 0));
+  const onlyReads = (flags: unknown): boolean =>
+    flags === directorySyncFlags || flags === (openFlags.read | (constants.O_NONBLOCK ?? 0));
   return {
     ...fileSystem,
     mkdir: guarded(fileSystem.mkdir) as FileSystem["mkdir"],
@@ -145,14 +161,11 @@ export async function withFileHandle<Result>(handle: FileHandle, use: (handle: F
   return result;
 }
 
-/**
- * Makes names durable that were added to a directory or removed from it. Windows has no such call,
- * and needs none.
- */
+/** Makes names durable that were added to a directory or removed from it. */
 export async function syncDirectory(fileSystem: Pick<FileSystem, "open">, path: string): Promise<void> {
-  if (process.platform === "win32") return;
+  if (isWindows && !isGranted({ name: "write", path })) return;
   try {
-    await withFileHandle(await fileSystem.open(path, "r"), (handle) => handle.sync());
+    await withFileHandle(await fileSystem.open(path, directorySyncFlags), (handle) => handle.sync());
   } catch (error) {
     if (!unsupportedSync.has(errnoOf(error) ?? "")) throw error;
   }
@@ -213,5 +226,7 @@ async function isDirectory(path: string): Promise<boolean> {
 export function storageFailed(what: string, cause: unknown): AgentError {
   if (cause instanceof AgentError) return cause;
   const full = ["ENOSPC", "EDQUOT"].includes(errnoOf(cause) ?? "") ? ". Free some space" : "";
-  return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goErrorText(cause)}${full}` });
+  const mayBeOpen = isWindows && ["EBUSY", "EPERM"].includes(errnoOf(cause) ?? "");
+  const hint = mayBeOpen ? ". If a backup or a virus scanner has the file open, exclude the data directory there" : full;
+  return new AgentError("storage-failed", { cause, message: `Cannot ${what}: ${goErrorText(cause)}${hint}` });
 }

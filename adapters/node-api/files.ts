@@ -233,13 +233,14 @@ export class NodeFileStore implements FileStore {
   }
 
   #path(name: string): string {
-    const checked = checkedFileName(name);
+    // Windows and macOS ignore case.
+    const checked = checkedFileName(name).toLowerCase();
     for (const reserved of this.#reserved) {
       const clashes = checked === reserved || checked.startsWith(`${reserved}/`) || reserved.startsWith(`${checked}/`);
       if (!clashes) continue;
       throw new AgentError("bad-request", { message: `Invalid file name: ${JSON.stringify(name)} is reserved for Raft storage` });
     }
-    return join(this.#root, checked);
+    return join(this.#root, name);
   }
 }
 

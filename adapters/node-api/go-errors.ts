@@ -72,6 +72,16 @@ export function goErrorText(error: unknown): string {
   return sentence?.[1] ?? messageOf(error);
 }
 
+/** Go's text for an error of a socket at `at`, with a hint if this system lacks such addresses. */
+export function socketErrorText(error: unknown, at: { readonly host: string } | { readonly path: string }): string {
+  const text = goErrorText(error);
+  if ("host" in at && /^127\.(?!0\.0\.1$)/.test(at.host) && errnoOf(error) === "EADDRNOTAVAIL")
+    return `${text}. On macOS, add the address first: sudo ifconfig lo0 alias ${at.host}`;
+  if ("path" in at && process.platform === "win32" && !/^[\\/]{2}[.?][\\/]pipe[\\/]/i.test(at.path))
+    return `${text}. Unix sockets are not available on Windows: use a TCP address`;
+  return text;
+}
+
 /**
  * Codes of system errors that mean: not now. This process, or the whole machine, has no file
  * descriptor, process, buffer or memory left for a moment. Nothing was done.

@@ -1,20 +1,16 @@
 import type { HostReport } from "../../core/ports/host.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
+import { outputOf, windowsProgram } from "./system-program.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /**
  * Measurements of the machine, named as in Consul's library. Linux has them in /proc, /sys and
- * /etc. On any other system this rejects with `not-supported`.
+ * /etc. Elsewhere the runtime supplies the main figures, and the others are zero or empty.
  */
-export async function hostReport(): Promise<HostReport> {
-  if (process.platform !== "linux")
-    throw new AgentError("not-supported", {
-      message: `Cannot collect host information on ${process.platform}: the report needs Linux. /v1/agent/metrics measures the agent`,
-    });
-  const [memory, cpus, host, disk] = await Promise.all([memoryReport(), cpuReport(), machineReport(), diskReport("/")]);
+export async function hostReport(now: number): Promise<HostReport> {
+  const [memory, cpus, host, disk] = await Promise.all([memoryReport(), cpuReport(), machineReport(now), diskReport("/")]);
   return { memory, cpus, host, disk };
 }
 
@@ -24,7 +20,7 @@ export async function hostReport(): Promise<HostReport> {
  */
 async function read(path: string): Promise<string> {
   try {
-    return await fs().promises.readFile(path, "utf8");
+    return process.platform === "linux" ? await fs().promises.readFile(path, "utf8") : "";
   } catch {
     return "";
   }
@@ -51,12 +47,12 @@ async function memoryReport(): Promise<HostReport["memory"]> {
   const pairs = pairsOf(await read("/proc/meminfo"), ":");
   const count = (name: string): number => Number.parseInt(pairs.get(name) ?? "0", 10) || 0;
   const bytes = (name: string): number => count(name) * 1024;
-  const [total, free, buffers] = [bytes("MemTotal"), bytes("MemFree"), bytes("Buffers")];
+  const [total, free, buffers] = [bytes("MemTotal") || os().totalmem(), bytes("MemFree") || os().freemem(), bytes("Buffers")];
   const cached = bytes("Cached") + bytes("SReclaimable");
   const used = total - free - buffers - cached;
   return {
     total,
-    available: bytes("MemAvailable"),
+    available: pairs.has("MemAvailable") ? bytes("MemAvailable") : free,
     used,
     usedPercent: total === 0 ? 0 : (used / total) * 100,
     free,
@@ -95,7 +91,12 @@ async function memoryReport(): Promise<HostReport["memory"]> {
 }
 
 async function cpuReport(): Promise<HostReport["cpus"]> {
-  const blocks = (await read("/proc/cpuinfo")).split("\n\n").map((block) => pairsOf(block, ":"));
+  const ofRuntime = (): string[] =>
+    os()
+      .cpus()
+      .map(({ model, speed }, at) => `processor:${at}\nmodel name:${model.replaceAll("\0", "")}\ncpu MHz:${speed}`);
+  const listed = await read("/proc/cpuinfo");
+  const blocks = (listed === "" ? ofRuntime() : listed.split("\n\n")).map((block) => pairsOf(block, ":"));
   return blocks
     .filter((block) => block.has("processor"))
     .map((block) => {
@@ -119,21 +120,23 @@ async function cpuReport(): Promise<HostReport["cpus"]> {
     });
 }
 
-async function machineReport(): Promise<HostReport["host"]> {
-  const [release, uptime, stat, processes] = await Promise.all([
+async function machineReport(now: number): Promise<HostReport["host"]> {
+  const [release, stat, processes] = await Promise.all([
     read("/etc/os-release"),
-    read("/proc/uptime"),
     read("/proc/stat"),
-    fs().promises.readdir("/proc"),
+    fs()
+      .promises.readdir("/proc")
+      .catch(() => []),
   ]);
   const about = pairsOf(release, "=");
-  const platform = about.get("ID") ?? "";
+  const system = process.platform.replace("win32", "windows");
+  const platform = about.get("ID") ?? system;
   return {
     hostname: os().hostname(),
-    uptime: Math.trunc(Number.parseFloat(uptime) || 0),
-    bootTime: Number(/^btime (\d+)$/m.exec(stat)?.[1] ?? 0),
+    uptime: Math.trunc(os().uptime()),
+    bootTime: Number(/^btime (\d+)$/m.exec(stat)?.[1] ?? Math.trunc(now / 1000 - os().uptime())),
     procs: processes.filter((name) => /^\d+$/.test(name)).length,
-    os: "linux",
+    os: system,
     platform,
     platformFamily: familyOf(platform, about.get("ID_LIKE") ?? ""),
     // Debian's os-release has no minor version.
@@ -160,6 +163,12 @@ export async function machineUuid(): Promise<string | undefined> {
  * or else an id that changes with each boot.
  */
 async function machineId(): Promise<string> {
+  const uuidIn = (output = ""): string => /(?:IOPlatformUUID|REG_SZ)\W+([\w-]{36})/.exec(output)?.[1]?.toLowerCase() ?? "";
+  if (process.platform === "darwin") return uuidIn(await outputOf("/usr/sbin/ioreg", ["-rd1", "-c", "IOPlatformExpertDevice"]));
+  if (process.platform === "win32")
+    return uuidIn(
+      await outputOf(windowsProgram("reg"), ["query", "HKLM\\SOFTWARE\\Microsoft\\Cryptography", "/v", "MachineGuid"]),
+    );
   const board = (await read("/sys/class/dmi/id/product_uuid")).trim();
   if (board !== "") return board.toLowerCase();
   const parts = /^([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})$/.exec(
@@ -187,7 +196,7 @@ async function diskReport(path: string): Promise<HostReport["disk"]> {
   const [free, used] = [bavail * bsize, (blocks - bfree) * bsize];
   return {
     path,
-    fstype: fileSystems.get(type) ?? type.toString(16),
+    fstype: process.platform === "linux" ? (fileSystems.get(type) ?? type.toString(16)) : "",
     total: blocks * bsize,
     free,
     used,

@@ -7,7 +7,7 @@ import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { denoFiles } from "./deno-files.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
-import { listInterfaceAddresses } from "./interfaces.ts";
+import { createInterfaceLister } from "./interfaces.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 import { formatLocalTimestamp, utc } from "../../core/types/time-zone.ts";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
@@ -29,27 +29,35 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
   };
   /** If the system has no descriptor to spare, the file is opened a moment later. */
   const inGoWords = <Result>(verb: string, path: PathLike, act: () => Promise<Result>): Promise<Result> =>
-    wordedLikeGo(verb, path, () => resourceExhaustion.outlast(act));
+    wordedLikeGo(verb, path, () =>
+      resourceExhaustion.outlastForFile(verb === "rename" || verb === "remove" ? "change" : "open", act),
+    );
   return {
     platform: process.platform,
     argv: process.argv.slice(2),
     env: grantedEnvironment(),
     pid: process.pid,
     hostname: () => os().hostname(),
-    interfaces: listInterfaceAddresses,
+    interfaces: createInterfaceLister(clock),
     fileDescriptorsMax,
     memory: createMemoryGauge(),
 
-    report: () => import("./host-report.ts").then(({ hostReport }) => hostReport()),
+    report: () => import("./host-report.ts").then(({ hostReport }) => hostReport(clock.wall())),
     profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
     machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
+    serviceQuery: (name) => import("./service-query.ts").then(({ serviceQuery }) => serviceQuery(name)),
+    ...(process.platform === "win32" && {
+      dockerHost: "npipe:////./pipe/docker_engine",
+      withSlashes: (path) => path.replaceAll("\\", "/"),
+    }),
     readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
     readPieces: (path) => readPieces(path, inGoWords),
     writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),
     createFile: (path, content, mode) => writeFile(path, content, { flag: "wx", mode }, inGoWords),
     isLink: (path) => inGoWords("lstat", path, () => isLink(path)),
     removeFile: (path) => inGoWords("remove", path, () => fs().promises.unlink(path)),
-    renameFile: (from, to) => inGoWords("rename", from, () => rename(from, to)),
+    renameFile: (from, to) =>
+      inGoWords("rename", from, () => rename(from, to)).then(() => inGoWords("sync", to, () => syncName(to))),
     stat: (path) => inGoWords("stat", path, () => stat(path)),
     readDirectory: (path) => inGoWords("open", path, async () => sortedByBytes(await fs().promises.readdir(path))),
     makeDirectory: (path) =>
@@ -79,7 +87,8 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     },
     stdin,
     notifyServiceManager,
-    syslog: (line) => writeToSyslog(clock, line),
+    // Since macOS 12, its log daemon ignores the socket.
+    ...(process.platform === "linux" && { syslog: (line) => writeToSyslog(clock, line) }),
     onSignal,
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
@@ -247,23 +256,18 @@ async function writeFile(
  */
 async function rename(from: string, to: string): Promise<void> {
   if ((await stat(from))?.kind !== "directory") {
-    const file = await fs().promises.open(from, "r+");
-    try {
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    const { nodeFileSystem, withFileHandle } = await import("./file-system.ts");
+    await withFileHandle(await nodeFileSystem.open(from, "r+"), (file) => file.sync());
   }
   await fs().promises.rename(from, to);
-  await syncName(to);
 }
 
 /** Makes a new name survive a power failure, unless this process may not read its directory. */
 async function syncName(path: string): Promise<void> {
   const parent = paths().dirname(path);
   if (!isGranted({ name: "read", path: parent })) return;
-  const { syncDirectory } = await import("./file-system.ts");
-  await syncDirectory(fs().promises, parent).catch((error: unknown) => {
+  const { nodeFileSystem, syncDirectory } = await import("./file-system.ts");
+  await syncDirectory(nodeFileSystem, parent).catch((error: unknown) => {
     if (errnoOf(error) !== "EACCES") throw error;
   });
 }

@@ -2,7 +2,7 @@ import type { Server, Socket } from "node:net";
 import type { UnixSocketPermissions } from "../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { connectionErrorCode, goErrorText } from "./go-errors.ts";
+import { connectionErrorCode, socketErrorText } from "./go-errors.ts";
 import { requireNetPermission } from "./permissions.ts";
 
 /** An address, or the path of a Unix socket and who may use it. */
@@ -38,7 +38,12 @@ function bind(server: Server, at: ListenTarget): Promise<void> {
   const described = "path" in at ? `listen unix ${at.path}` : `listen tcp ${formatAddress(at)}`;
   return new Promise((resolve, reject) => {
     const refuse = (error: Error): void =>
-      reject(new AgentError(connectionErrorCode(error), { message: `${described}: bind: ${goErrorText(error)}`, cause: error }));
+      reject(
+        new AgentError(connectionErrorCode(error), {
+          message: `${described}: bind: ${socketErrorText(error, at)}`,
+          cause: error,
+        }),
+      );
     server.once("error", refuse);
     server.listen("path" in at ? { path: at.path } : { host: at.host, port: at.port, exclusive: true }, () => {
       server.off("error", refuse);

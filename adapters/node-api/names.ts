@@ -32,9 +32,16 @@ export function createDnsResolver(
   return new DnsResolver({
     ...dependencies,
     host,
-    readText,
+    readText: dependencies.host.platform === "win32" ? readTextOnWindows : readText,
     ...(usesSystemResolver ? { systemLookup: new SystemResolver().resolve } : {}),
   });
+}
+
+/** Windows has none of the files, and every user could create them in C:\etc. */
+async function readTextOnWindows(path: string): Promise<string | undefined> {
+  if (path !== resolverFile || !isGranted({ name: "sys", kind: "networkInterfaces" })) return undefined;
+  const servers = new (dns().Resolver)().getServers();
+  return servers.map((server) => `nameserver ${server}\n`).join("");
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */

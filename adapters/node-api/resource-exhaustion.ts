@@ -2,7 +2,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { goErrorText, isResourceExhaustion } from "./go-errors.ts";
+import { errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
@@ -13,6 +13,11 @@ const longestPause: Millis = 500;
 const retryTimeout: Millis = 60_000;
 /** At most this often, the same kind of exhaustion is logged. */
 const logInterval: Millis = 60_000;
+
+/** Most time that a call waits for another program to close a file. */
+const sharingTimeout: Millis = 5000;
+/** Windows' errors for opening such a file, and for changing its name. */
+const sharingCodes = { open: ["EBUSY"], change: ["EBUSY", "EPERM", "EACCES"] };
 
 /** Whether this process can open no further file at the moment. */
 export function isOutOfFileDescriptors(): boolean {
@@ -49,6 +54,20 @@ export class ExhaustionRetrier {
       } catch (error) {
         if (!isResourceExhaustion(error) || this.#clock.monotonic() + pause >= deadline) throw error;
         this.log("The system is out of resources; waiting until some are free", { error: goErrorText(error) });
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
+    }
+  }
+
+  /** Like `outlast`. On Windows it also waits while the file is open in another program. */
+  async outlastForFile<Result>(use: keyof typeof sharingCodes, act: () => Promise<Result>): Promise<Result> {
+    const deadline = this.#clock.monotonic() + sharingTimeout;
+    for (let pause = firstPause; ; pause = Math.min(pause * 2, longestPause)) {
+      try {
+        return await this.outlast(act);
+      } catch (error) {
+        if (process.platform !== "win32" || !sharingCodes[use].includes(errnoOf(error) ?? "")) throw error;
+        if (this.#clock.monotonic() + pause >= deadline) throw error;
       }
       await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     }

@@ -120,6 +120,8 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
   const sockets = parts.createDatagrams?.(clock) ?? createDatagrams(clock);
   const memory = parts.createMemory?.(host) ?? v8Memory;
   const datagrams: Datagrams = {
+    // The default of net.inet.udp.maxdgram.
+    ...(process.platform === "darwin" && { payloadBytesMax: 9216 }),
     bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
     exchange: (to, payload, options) =>

@@ -9,7 +9,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import { dial, type DialOptions } from "../shared/dial.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { connectionErrorCode, errnoOf, goErrorText } from "./go-errors.ts";
+import { connectionErrorCode, errnoOf, socketErrorText } from "./go-errors.ts";
 import { type OpenListener, openListener } from "./listener.ts";
 import { requireNetPermission } from "./permissions.ts";
 import { isOutOfFileDescriptors, type ExhaustionRetrier } from "./resource-exhaustion.ts";
@@ -119,7 +119,7 @@ export function connectTo(
     const onError = (error: Error): void =>
       fail(
         new AgentError(isOutOfSlots(error, to, options.from) ? "exhausted" : connectionErrorCode(error), {
-          message: `${dialing}connect: ${goErrorText(error)}`,
+          message: `${dialing}connect: ${socketErrorText(error, to)}`,
           cause: error,
         }),
       );

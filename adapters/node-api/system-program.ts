@@ -1,7 +1,7 @@
 /** Asks a program of the operating system for a fact that no runtime reports. */
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { isGranted } from "./permissions.ts";
+import { grantedEnvironment, isGranted } from "./permissions.ts";
 
 const processes = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -15,4 +15,19 @@ export async function outputOf(program: string, args: readonly string[]): Promis
       resolve(error === null ? output.trim() || undefined : undefined),
     );
   }).catch(() => undefined); // Node's permission model refuses by throwing
+}
+
+/** Like `outputOf`, but waits on this thread. */
+export function outputOfSync(program: string, args: readonly string[]): string | undefined {
+  if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
+  try {
+    return processes().execFileSync(program, args, { timeout: programTimeout, windowsHide: true, stdio: "pipe" }).toString();
+  } catch {
+    return undefined;
+  }
+}
+
+/** The full path, because Windows would look for a bare name in the current folder first. */
+export function windowsProgram(name: string): string {
+  return `${grantedEnvironment()["SystemRoot"] ?? "C:\\Windows"}\\System32\\${name}.exe`;
 }

@@ -6,10 +6,11 @@
  *   SSL_CERT_DIR, or `directories` ───────────────────────┼──► one list for all connections
  *   NODE_EXTRA_CA_CERTS ──────────────────────────────────┘
  *
- * If none of them exists, as in a small container, the runtime's own list is used.
+ * If none of them exists, as in a small container, the runtime's own list is used. On Windows and
+ * macOS, the system's store is added unless one of the first two variables is set.
  */
 import { readdir, readFile, readlink, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { splitCertificates } from "../../core/codec/pem.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -51,13 +52,14 @@ interface Sources {
   readonly bundles: readonly string[];
   readonly directories: readonly string[];
   readonly extra: readonly string[];
+  readonly usesStore: boolean;
 }
 
 export class SystemRoots {
   readonly #clock: Clock;
   readonly #sources: Sources;
   #checkedAt: Millis = Number.NEGATIVE_INFINITY;
-  #stamp = "";
+  #stamp: string | undefined;
   #authorities: Promise<TrustedCaLists> = Promise.resolve({ given: [], all: [] });
 
   constructor(clock: Clock, env: Readonly<Record<string, string | undefined>>) {
@@ -65,8 +67,9 @@ export class SystemRoots {
     this.#clock = clock;
     this.#sources = {
       bundles: file ? [file] : bundles.filter(mayRead),
-      directories: directory ? directory.split(":") : directories.filter(mayRead),
+      directories: directory ? directory.split(delimiter) : directories.filter(mayRead),
       extra: extra ? [extra] : [],
+      usesStore: !file && !directory && ["win32", "darwin"].includes(process.platform),
     };
   }
 
@@ -91,7 +94,17 @@ export class SystemRoots {
 }
 
 function mayRead(path: string): boolean {
-  return isGranted({ name: "read", path });
+  // On Windows, every user may create C:\etc.
+  return process.platform !== "win32" && isGranted({ name: "read", path });
+}
+
+/** The CAs of Windows' store or of the keychain. */
+function readStore(): readonly string[] {
+  try {
+    return isGranted({ name: "sys", kind: "ca" }) ? tls().getCACertificates("system") : [];
+  } catch {
+    return []; // Node has the function from 22.15 on
+  }
 }
 
 async function stampOf(path: string): Promise<string> {
@@ -99,7 +112,7 @@ async function stampOf(path: string): Promise<string> {
   return found === undefined ? "" : `${found.mtimeMs}:${found.size}:${found.ino}`;
 }
 
-async function trusted({ bundles, directories, extra }: Sources): Promise<string[]> {
+async function trusted({ bundles, directories, extra, usesStore }: Sources): Promise<string[]> {
   const found = new Map<string, string>();
   const add = async (path: string): Promise<boolean> => {
     const content = await readFile(path, "latin1").catch(() => undefined);
@@ -116,6 +129,8 @@ async function trusted({ bundles, directories, extra }: Sources): Promise<string
     }
   }
   for (const path of extra) await add(path);
+  // The runtimes leave out Apple's own roots, and Windows fetches a public root at its first use.
+  if (usesStore) for (const one of [...tls().rootCertificates, ...readStore()]) found.set(withoutBlanks(one), one);
   if (addsToItsOwn) for (const own of tls().rootCertificates) found.delete(withoutBlanks(own));
   return [...found.values()];
 }

@@ -26,7 +26,7 @@ export interface LogFileOptions {
   readonly rotateBytes: number;
   readonly rotateDuration: Millis;
   readonly maxFiles: number;
-  readonly host: Pick<Host, "writeFile" | "appendFile" | "removeFile" | "readDirectory">;
+  readonly host: Pick<Host, "writeFile" | "appendFile" | "removeFile" | "readDirectory" | "withSlashes">;
   readonly clock: Pick<Clock, "wall" | "monotonic">;
   /**
    * Formats the line that says how many lines are missing, because the disk did not keep up or
@@ -65,7 +65,7 @@ export class LogFile {
   constructor(options: LogFileOptions) {
     this.#options = options;
     this.#waiting = new LineQueue(waitingCharactersMax, options.missing);
-    const slash = options.path.lastIndexOf("/") + 1;
+    const slash = (options.host.withSlashes?.(options.path) ?? options.path).lastIndexOf("/") + 1;
     this.#directory = options.path.slice(0, slash);
     const name = options.path.slice(slash) || defaultName;
     const dot = name.lastIndexOf(".");
@@ -129,10 +129,11 @@ export class LogFile {
     return (rotateBytes > 0 && this.#bytes >= rotateBytes) || clock.monotonic() - this.#begunAt >= rotateDuration;
   }
 
-  /** If no file can be removed or created any more, the old one stays in use. */
+  /** If no file can be created any more, the old one stays in use. */
   async #rotate(): Promise<void> {
     try {
-      await this.#prune();
+      // An old file that cannot be removed, as one in a viewer on Windows, must not stop rotation.
+      await this.#prune().catch((error: unknown) => this.#reportError(messageOf(error)));
       await this.begin();
     } catch (error) {
       this.#reportError(messageOf(error));
@@ -144,7 +145,8 @@ export class LogFile {
     if (maxFiles === 0) return;
     const files = (await host.readDirectory(this.#directory || ".")).filter((name) => this.#isOurs(name)).sort();
     const stale = maxFiles < 0 ? files : files.slice(0, Math.max(0, files.length - maxFiles));
-    for (const name of stale) await host.removeFile(this.#directory + name);
+    // The newest go first, so that a file that stays in use does not keep all later ones.
+    for (const name of stale.reverse()) await host.removeFile(this.#directory + name);
   }
 
   #isOurs(name: string): boolean {

@@ -83,7 +83,7 @@ export interface ConfigSources {
 
 /** The part of {@link Host} that reading a configuration needs. */
 export type ConfigHost = Pick<Host, "readFile" | "stat" | "readDirectory" | "interfaces" | "hostname" | "fileDescriptorsMax"> &
-  Partial<Pick<Host, "env">>;
+  Partial<Pick<Host, "env" | "withSlashes">>;
 
 /** No flags and no files. Callers spread it and add their own. */
 export const emptySources: ConfigSources = {
@@ -129,7 +129,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   };
 
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
-  warnings.unshift(...warningsAbout(skipped, given));
+  warnings.unshift(...warningsAbout(skipped, given, host));
   const brought = (await sources.defaultsFor?.(given)) ?? (given.get("join_code") ? unredeemed : new Map());
   const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), brought, given, fixedSettings]);
   warnEnterprise(given, warnings);
@@ -192,8 +192,8 @@ async function readSources(sources: ConfigSources, host: ConfigHost) {
 }
 
 /** Leaves out the certificates and keys in use, or the warning would suggest that TLS is off. */
-function warningsAbout(skipped: readonly string[], given: Settings): readonly string[] {
-  const bare = (path: unknown): string => String(path).replace(/^\.\//, "");
+function warningsAbout(skipped: readonly string[], given: Settings, host: ConfigHost): readonly string[] {
+  const bare = (path: unknown): string => (host.withSlashes?.(String(path)) ?? String(path)).replace(/^\.\/+|(?<=\/)\/+/g, "");
   const used = [...given].filter(([key]) => /\b(ca|cert|key)_file$/.test(key)).map(([, path]) => bare(path));
   return skipped
     .filter((file) => !used.includes(bare(file)))

@@ -6,6 +6,8 @@ import type { Address } from "./net.ts";
 
 /** Opens UDP sockets. */
 export interface Datagrams {
+  /** @unstable The largest payload that can be sent, if the system allows less than UDP does. */
+  readonly payloadBytesMax?: number;
   /**
    * Port 0 picks a free port. Rejects with `address-in-use` when the port is taken, and with
    * `exhausted`.

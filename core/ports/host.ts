@@ -31,6 +31,12 @@ export interface Host {
   report?(): Promise<HostReport>;
   /** Left out where a program cannot look into itself. */
   profiler?(): Promise<Profiler>;
+  /** @unstable Left out where there is no service manager. */
+  serviceQuery?(name: string): Promise<ServiceQuery>;
+  /** @unstable The default of DOCKER_HOST, where that is not the usual Unix socket. */
+  readonly dockerHost?: string;
+  /** @unstable Replaces each separator by "/". Left out where paths have no other separator. */
+  withSlashes?(path: string): string;
 
   /** Rejects with Go's error text: "open nope.json: no such file or directory". */
   readFile(path: string): Promise<Bytes>;
@@ -80,9 +86,9 @@ export interface Host {
   notifyServiceManager(state: SystemdNotifyState): void;
   /**
    * Writes a line to the machine's log daemon. `priority` is syslog's: eight times the facility,
-   * plus the severity. Throws if no daemon takes it.
+   * plus the severity. Throws if no daemon takes it. Left out where the system has no syslog.
    */
-  syslog(line: { readonly priority: number; readonly message: string }): void;
+  syslog?(line: { readonly priority: number; readonly message: string }): void;
   /**
    * Ends the process after standard output and standard error are flushed. If output was lost, as
    * on a full disk, a `code` of 0 becomes another one.
@@ -107,6 +113,17 @@ export interface NetworkAddress {
   readonly flags: readonly ("up" | "broadcast" | "loopback" | "point-to-point" | "multicast")[];
   /** Whether the default route leads through this interface. */
   readonly hasDefaultRoute: boolean;
+}
+
+/** A program that prints the state of a service of the operating system, and how to read that. */
+export interface ServiceQuery {
+  readonly manager: string;
+  readonly argv: readonly [string, ...string[]];
+  isMissing(exitCode: number, output: string): boolean;
+  stateOf(output: string): string | undefined;
+  readonly running: readonly string[];
+  /** The states of a service that starts or stops at the moment. */
+  readonly pending: readonly string[];
 }
 
 /** "alive" changes no state: it is the keep-alive ping that a watchdog waits for. */

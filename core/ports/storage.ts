@@ -110,7 +110,10 @@ export interface DiskSpace {
   readonly reclaimableBytes: number;
 }
 
-/** Small files below the data directory. Names are relative paths with `/` and without `..`. */
+/**
+ * Small files below the data directory. Names are relative paths with `/` and without `..`. A name
+ * that Windows forbids is refused on every system. Two names must differ in more than their case.
+ */
 export interface FileStore {
   get(name: string): Promise<Bytes | undefined>;
   /**

@@ -50,7 +50,13 @@ export const dnsPlugin: Plugin = {
           executor,
           resolve: (name, types, settings) => recursors.resolve(name, types, settings),
         });
-        const server = new DnsServer({ ...parts, lookup, recursors, budget: streams.budget?.() });
+        const server = new DnsServer({
+          ...parts,
+          lookup,
+          recursors,
+          budget: streams.budget?.(),
+          udpBytesMax: datagrams.payloadBytesMax,
+        });
         const connections = new TcpConnections({
           clock,
           logger,

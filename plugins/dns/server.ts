@@ -42,6 +42,8 @@ export interface DnsServerOptions {
   readonly lookup: Lookup;
   readonly recursors: Recursors;
   readonly budget?: ConnectionBudget | undefined;
+  /** Longer answers over UDP are truncated, because the system would drop them. */
+  readonly udpBytesMax?: number | undefined;
 }
 
 export class DnsServer {
@@ -72,12 +74,13 @@ export class DnsServer {
     const decoded = decodeQuery(packet);
     if (decoded.kind !== "query") return decoded.kind === "refuse" ? decoded.reply : undefined;
     const client = { host, transport };
+    const query = withSizeLimit(decoded.query, this.#options.udpBytesMax);
     try {
-      const reply = this.#reply(decoded.query, client, settings, began);
+      const reply = this.#reply(query, client, settings, began);
       if (!(reply instanceof Promise)) return reply;
-      return this.#later(reply, cloneQuery(decoded.query), client, settings);
+      return this.#later(reply, cloneQuery(query), client, settings);
     } catch (error) {
-      return this.#failed(error, decoded.query, transport, settings);
+      return this.#failed(error, query, transport, settings);
     }
   }
 
@@ -227,3 +230,7 @@ const refused: LookupResult = {
   more: false,
   anyFew: false,
 };
+
+function withSizeLimit(query: DnsQuery, size = Number.POSITIVE_INFINITY): DnsQuery {
+  return query.edns !== undefined && query.edns.size > size ? { ...query, edns: { ...query.edns, size } } : query;
+}

@@ -37,6 +37,8 @@ export const uiPlugin: Plugin = {
 const fileBytesMax = 32 * 1024 * 1024;
 /** Matches hidden files such as .git, and every spelling of a way out of the directory. */
 const forbidden = /(?:^|\/)\.|[\\\0]/;
+/** On Windows, GIT~1 is a second name of .git, and a colon names a hidden stream of a file. */
+const forbiddenOnWindows = /:|~\d+(?:\.[^/.]{0,3})?[. ]*(?:\/|$)/;
 
 /**
  * Serves `ui_dir`, whose owner sets its security policy with `response_headers`. A path that names
@@ -44,7 +46,8 @@ const forbidden = /(?:^|\/)\.|[\\\0]/;
  */
 function directoryRoute({ path, directory, host }: { path: string; directory: string; host: Host }): PageRoute {
   return pageRoute(path, async ({ rest }) => {
-    const named = forbidden.test(rest) ? [] : [rest, `${rest}/index.html`];
+    const isHidden = forbidden.test(rest) || (host.platform === "win32" && forbiddenOnWindows.test(rest));
+    const named = isHidden ? [] : [rest, `${rest}/index.html`];
     for (const name of [...named, "index.html"]) {
       const file = `${directory}/${name}`;
       const found = await host.stat(file).catch(() => undefined);

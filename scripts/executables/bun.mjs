@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { run } from "../setup/process.mjs";
+import { signAdHoc } from "./code-signature.mjs";
 import { ownTarget, programName } from "./targets.mjs";
 
 /** Bun would read these files in the user's current folder, and run the code that they name. */
@@ -14,6 +15,8 @@ export function buildWithBun({ target, scratch, output }) {
   ];
   if (target !== ownTarget) args.push(`--target=bun-${target}`, `--compile-executable-path=${fetchBun(target, scratch)}`);
   run(process.execPath, args, { cwd: scratch });
+  // Bun signs only for Apple silicon. For Intel it leaves the signature of its own program.
+  if (target === "darwin-x64") writeFileSync(output, signAdHoc(readFileSync(output)));
 }
 
 /**

@@ -1,7 +1,7 @@
-import { chmodSync, statSync, symlinkSync } from "node:fs";
+import { chmodSync, existsSync, statSync, symlinkSync } from "node:fs";
 import { splitIntoChunks } from "../../core/codec/byte-transform.ts";
 import { equalBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
-import { assert, describe } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
 
 export function hostContract(subject: Subject<"host">, folder: string): void {
@@ -22,39 +22,46 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
     claim(subject, "Host.makeDirectory rejects an impossible path instead of retrying forever", async () => {
       await host.writeFile(path("plain"), utf8("a file"));
       await assert.rejects(host.makeDirectory(path("plain")), /file exists/);
-      await assert.rejects(host.makeDirectory(path("plain/below/it")), /not a directory/);
+      await assert.rejects(
+        host.makeDirectory(path("plain/below/it")),
+        host.platform === "win32" ? /file exists|not a directory/ : /not a directory/,
+      );
       // In /proc, the system reports that an existing directory does not exist.
-      if (host.platform === "linux") await assert.rejects(host.makeDirectory("/proc/none/below"), /no such file or directory/);
+      if (existsSync("/proc/self")) await assert.rejects(host.makeDirectory("/proc/none/below"), /no such file or directory/);
     });
 
     claim(subject, "Host writes, reads, appends to, stats, lists, renames and removes files", async () => {
       await host.makeDirectory(path("deep/er"));
       await host.makeDirectory(path("deep/er"));
       await host.writeFile(path("deep/b"), pattern(1000), 0o600);
-      await host.writeFile(path("deep/B"), utf8("one "));
-      await host.appendFile(path("deep/B"), utf8("two"));
+      await host.writeFile(path("deep/C"), utf8("one "));
+      await host.appendFile(path("deep/C"), utf8("two"));
       assert.deepEqual(await host.readFile(path("deep/b")), pattern(1000));
-      assert.equal(text(await host.readFile(path("deep/B"))), "one two");
+      assert.equal(text(await host.readFile(path("deep/C"))), "one two");
       assert.deepEqual(await host.stat(path("deep/b")), { kind: "file", size: 1000 });
       assert.equal((await host.stat(path("deep/er")))?.kind, "directory");
-      assert.deepEqual(await host.readDirectory(path("deep")), ["B", "b", "er"]);
-      await host.renameFile(path("deep/b"), path("deep/B"));
-      assert.deepEqual(await host.readFile(path("deep/B")), pattern(1000));
+      assert.deepEqual(await host.readDirectory(path("deep")), ["C", "b", "er"]);
+      await host.renameFile(path("deep/b"), path("deep/C"));
+      assert.deepEqual(await host.readFile(path("deep/C")), pattern(1000));
       assert.equal(await host.stat(path("deep/b")), undefined);
-      await host.removeFile(path("deep/B"));
-      assert.equal(await host.stat(path("deep/B")), undefined);
+      await host.removeFile(path("deep/C"));
+      assert.equal(await host.stat(path("deep/C")), undefined);
       await host.renameFile(path("deep/er"), path("deep/est"));
       assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
     });
 
-    claim(subject, "Host.appendFile creates a file for its owner alone, and keeps the mode of an existing one", async () => {
-      await host.appendFile(path("appended"), utf8("one "));
-      assert.equal(statSync(path("appended")).mode & 0o777, 0o600);
-      chmodSync(path("appended"), 0o640);
-      await host.appendFile(path("appended"), utf8("two"));
-      assert.equal(statSync(path("appended")).mode & 0o777, 0o640);
-      assert.equal(text(await host.readFile(path("appended"))), "one two");
-    });
+    itExceptOn(
+      { win32: "files have no modes" },
+      "Host.appendFile creates a file for its owner alone, and keeps the mode of an existing one",
+      async () => {
+        await host.appendFile(path("appended"), utf8("one "));
+        assert.equal(statSync(path("appended")).mode & 0o777, 0o600);
+        chmodSync(path("appended"), 0o640);
+        await host.appendFile(path("appended"), utf8("two"));
+        assert.equal(statSync(path("appended")).mode & 0o777, 0o640);
+        assert.equal(text(await host.readFile(path("appended"))), "one two");
+      },
+    );
 
     claim(subject, "Host writes and reads a file in pieces, and passes on the error of its content", async () => {
       const content = pattern(1_000_000);
@@ -62,24 +69,28 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.ok(equalBytes(await readWhole(host.readPieces(path("pieces"))), content));
       await assert.rejects(
         host.writeFile(path("pieces"), host.readPieces(path("absent"))),
-        /^AgentError: open \S+absent: no such/,
+        /^AgentError: open .+absent: no such/,
       );
     });
 
-    claim(subject, "Host.createFile rejects an existing name and never follows a symlink", async () => {
-      await host.createFile(path("secret"), utf8("first"), 0o600);
-      symlinkSync(path("target"), path("link"));
-      for (const name of ["secret", "link"])
-        await assert.rejects(host.createFile(path(name), utf8("second"), 0o600), /file exists/);
-      assert.equal(text(await host.readFile(path("secret"))), "first");
-      assert.equal(statSync(path("secret")).mode & 0o777, 0o600);
-      assert.equal(await host.stat(path("target")), undefined);
-      assert.deepEqual(await Promise.all(["link", "secret", "target"].map((name) => host.isLink(path(name)))), [
-        true,
-        false,
-        false,
-      ]);
-    });
+    itExceptOn(
+      { win32: "a symbolic link needs a privilege" },
+      "Host.createFile rejects an existing name and never follows a symlink",
+      async () => {
+        await host.createFile(path("secret"), utf8("first"), 0o600);
+        symlinkSync(path("target"), path("link"));
+        for (const name of ["secret", "link"])
+          await assert.rejects(host.createFile(path(name), utf8("second"), 0o600), /file exists/);
+        assert.equal(text(await host.readFile(path("secret"))), "first");
+        assert.equal(statSync(path("secret")).mode & 0o777, 0o600);
+        assert.equal(await host.stat(path("target")), undefined);
+        assert.deepEqual(await Promise.all(["link", "secret", "target"].map((name) => host.isLink(path(name)))), [
+          true,
+          false,
+          false,
+        ]);
+      },
+    );
 
     claim(subject, "Host file operations fail with Go's error messages for a missing path or a directory", async () => {
       const missing = await rejection(host.readFile(path("nope.json")));
@@ -118,11 +129,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal(count, 1);
     });
 
-    claim(subject, "Host.report returns memory, CPU and disk figures on Linux, and not-supported elsewhere", async () => {
-      if (host.platform !== "linux") {
-        assert.equal((await rejection(Promise.resolve(host.report?.()))).code, "not-supported");
-        return;
-      }
+    claim(subject, "Host.report returns memory, CPU and disk figures", async () => {
       const report = await host.report?.();
       assert.ok(report !== undefined);
       assert.ok((report.memory["total"] as number) > (report.memory["free"] as number));

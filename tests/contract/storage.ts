@@ -287,6 +287,7 @@ export function storageContract(name: string, createFixture: () => Promise<Stora
           "../x",
           "a/../../x",
           "a//b",
+          ...["a?", "a.", "a /b", "a/NUL", "com1.txt"],
           "a/",
           "./a",
           "a\\b",

@@ -53,7 +53,7 @@ function createDockerClient(
   container: string,
   { timeout, cancel }: RunLimits,
 ): DockerClient {
-  const { url, ...socket } = daemonAt(host?.env["DOCKER_HOST"] || usualHost);
+  const { url, ...socket } = daemonAt(host?.env["DOCKER_HOST"] || host?.dockerHost || usualHost);
   const endsAt = clock.monotonic() + timeout;
   return async (task, path, given) => {
     const request: HttpClientRequest = {
@@ -78,10 +78,11 @@ function createDockerClient(
   };
 }
 
-/** "unix:///path", or "tcp://host:port". */
+/** "unix:///path", "npipe:////./pipe/name" or "tcp://host:port". */
 function daemonAt(dockerHost: string): Pick<HttpClientRequest, "url" | "socketPath"> {
   const [, scheme, address] = /^([^:]*):\/\/(.*)$/.exec(dockerHost) ?? [];
   if (address === undefined) throw badRequest(`unable to parse docker host \`${dockerHost}\``);
+  if (scheme === "npipe") return { url: "http://docker", socketPath: address.replaceAll("/", "\\") };
   return scheme === "unix" ? { url: `http://${encodeURIComponent(address)}`, socketPath: address } : { url: `http://${address}` };
 }
 

@@ -1,45 +1,33 @@
-/**
- * The state of a service of the operating system, as systemd reports it. Consul documents such
- * checks for systemd, but has built them for Windows only.
- */
+/** The state of a service of the operating system. Consul has such checks only on Windows. */
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { text } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
 import { failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
-const outputBytesMax = 4096;
+/** launchd prints many lines after the state, and only the end of an output is kept. */
+const outputBytesMax = 256 * 1024;
 
 /** Never rejects. */
 export async function runOsService(
-  { processes }: RunDependencies,
+  { processes, host }: RunDependencies,
   definition: CheckDefinition,
   limits: RunLimits,
 ): Promise<CheckOutcome> {
-  if (processes === undefined) return unsupportedOutcome("OS service");
+  if (processes === undefined || host?.serviceQuery === undefined) return unsupportedOutcome("OS service");
   const { osService: name } = definition;
-  const argv = ["systemctl", "show", "--property=LoadState,ActiveState", "--", name] as const;
+  const { manager, argv, isMissing, stateOf, running, pending } = await host.serviceQuery(name);
   const { timeout, cancel } = limits;
   const result = await processes.run({ argv, env: { LC_ALL: "C" }, timeout, outputBytesMax }, cancel);
-  if (result.kind === "failed")
-    return failureOutcome(result.error, true, `Failed to query systemd for the service: ${messageOf(result.error)}`);
+  const failed = `Failed to query ${manager} for the service`;
+  if (result.kind === "failed") return failureOutcome(result.error, true, `${failed}: ${messageOf(result.error)}`);
+  const output = text(result.output);
+  if (result.kind === "exited" && isMissing(result.code, output)) return critical(`Service "${name}" is not known to ${manager}`);
   if (result.kind !== "exited" || result.code !== 0)
-    return critical(`Failed to query systemd for the service: ${text(result.output).trim() || result.kind}`);
-  const states = new Map(
-    text(result.output)
-      .split("\n")
-      .map((line) => line.split("=", 2) as [string, string]),
-  );
-  if (states.get("LoadState") === "not-found") return critical(`Service "${name}" is not known to systemd`);
-  return outcomeOf(name, states.get("ActiveState") ?? "unknown");
-}
-
-/** A service that starts or stops at the moment is a warning. */
-function outcomeOf(name: string, state: string): CheckOutcome {
-  if (state === "active" || state === "reloading")
-    return { status: "passing", output: `Service "${name}" is healthy`, certain: false };
-  if (state === "activating" || state === "deactivating")
-    return { status: "warning", output: `service status: ${state}`, certain: false };
+    return critical(`${failed}: ${output.trim().slice(0, limits.outputBytesMax) || result.kind}`);
+  const state = stateOf(output) ?? "unknown";
+  if (running.includes(state)) return { status: "passing", output: `Service "${name}" is healthy`, certain: false };
+  if (pending.includes(state)) return { status: "warning", output: `service status: ${state}`, certain: false };
   return critical(`service status: ${state} - OS Service unhealthy`);
 }
 

@@ -21,7 +21,7 @@ export interface RunDependencies {
   readonly agentTls?: () => Partial<TlsOptions>;
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;
-  readonly host?: Pick<Host, "env">;
+  readonly host?: Pick<Host, "env" | "dockerHost" | "serviceQuery">;
 }
 
 export interface RunLimits {

@@ -77,7 +77,7 @@ const joined = (name: string, between: string, list: Addresses): string =>
 /** How many texts each function takes, and whether a list of addresses follows them. */
 const functions: Readonly<Record<string, readonly [texts: number, list: boolean, work: Work]>> = {
   GetAllInterfaces: [0, false, (_texts, _list, all) => all],
-  GetDefaultInterfaces: [0, false, (_texts, _list, all) => all.filter(({ hasDefaultRoute }) => hasDefaultRoute)],
+  GetDefaultInterfaces: [0, false, (_texts, _list, all) => ofDefaultRoute(all)],
   GetPrivateInterfaces: [0, false, (_texts, _list, all) => ofPrivate("default,type,size", all)],
   GetPublicInterfaces: [0, false, (_texts, _list, all) => ofPublic("default,type,size", all)],
   GetPrivateIP: [0, false, (_texts, _list, all) => first(ofPrivate("default,type,size", all))],
@@ -132,6 +132,12 @@ function from(offset: number, list: Addresses): Addresses {
   if (Math.abs(offset) > list.length)
     return throwTemplateError(`offset (${Math.abs(offset)}) exceeds the number of interfaces (${list.length})`);
   return offset === 0 ? list : list.slice(offset);
+}
+
+function ofDefaultRoute(all: Addresses): Addresses {
+  const found = all.filter(({ hasDefaultRoute }) => hasDefaultRoute);
+  if (found.length > 0) return found;
+  return throwTemplateError("no default route was found; use GetPrivateIP, or name the interface with GetInterfaceIP");
 }
 
 function allAddresses(host: Pick<Host, "interfaces">): Addresses {

@@ -106,7 +106,7 @@ Check definitions:
     critical. It needs `enable_local_script_checks` or `enable_script_checks`.
   check.docker_container_id: Runs `check.args` in this Docker container.
   check.shell: Is accepted for Docker checks, and has no effect, because `check.args` names the program.
-  check.os_service: A unit of systemd that must be active.
+  check.os_service: A service of systemd, launchd or Windows that must be running.
   check.ttl: Makes a check that the application updates itself, for example with
     `/v1/agent/check/pass/ID`. It becomes critical after this long without an update.
   check.alias_service: Makes a check that mirrors the health of the instance with this ID.

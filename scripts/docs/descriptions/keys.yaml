@@ -384,7 +384,7 @@ Logs:
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
   log_rotate_duration: The age at which a new log file is started. The default is 24 hours.
   log_rotate_max_files: How many older log files are kept. 0 keeps all, and a negative number none.
-  enable_syslog: Also sends the log to the machine's syslog daemon.
+  enable_syslog: Also sends the log to the machine's syslog daemon. It needs Linux.
   syslog_facility: The facility under which `enable_syslog` logs, such as `DAEMON` or `LOCAL0`.
 
 Telemetry:

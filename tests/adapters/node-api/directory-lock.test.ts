@@ -23,7 +23,7 @@ import {
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 
 const clock = createClock();
 
@@ -74,23 +74,27 @@ describe("the lock of a data directory", () => {
       assert.deepEqual(await namesIn(directory), []);
     }));
 
-  it("lockDirectory keeps out a caller that reaches the directory by a path of another length", () =>
-    inTemporary(async (parent) => {
-      const [long, short] = [join(parent, "x".repeat(200)), join(parent, "s")];
-      await mkdir(long);
-      await symlink(long, short);
-      for (const [first, second] of [
-        [long, long],
-        [long, short],
-        [short, long],
-      ] as const) {
-        const lock = await take(first);
-        await assert.rejects(take(second), inUse);
-        await assert.rejects(requireUnlocked(second, nodeFileSystem), inUse);
-        await lock.release();
-        assert.deepEqual(await namesIn(long), []);
-      }
-    }));
+  itExceptOn(
+    { win32: "the length of a path does not matter to a named pipe" },
+    "lockDirectory keeps out a caller that reaches the directory by a path of another length",
+    () =>
+      inTemporary(async (parent) => {
+        const [long, short] = [join(parent, "x".repeat(200)), join(parent, "s")];
+        await mkdir(long);
+        await symlink(long, short);
+        for (const [first, second] of [
+          [long, long],
+          [long, short],
+          [short, long],
+        ] as const) {
+          const lock = await take(first);
+          await assert.rejects(take(second), inUse);
+          await assert.rejects(requireUnlocked(second, nodeFileSystem), inUse);
+          await lock.release();
+          assert.deepEqual(await namesIn(long), []);
+        }
+      }),
+  );
 
   it("lockDirectory keeps out a second caller after the file proconsul.lock was deleted", () =>
     inTemporary(async (directory) => {
@@ -104,7 +108,9 @@ describe("the lock of a data directory", () => {
     inTemporary(async (directory) => {
       const full = Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
       const open: FileSystem["open"] = (path, flags, mode) =>
-        Number(flags) & constants.O_CREAT ? Promise.reject(full) : nodeFileSystem.open(path, flags, mode);
+        Number(flags) & constants.O_CREAT && String(path).endsWith(lockName)
+          ? Promise.reject(full)
+          : nodeFileSystem.open(path, flags, mode);
       const lock = await take(directory, { fileSystem: { ...nodeFileSystem, open } });
       await assert.rejects(take(directory), /in use by another process/);
       await lock.release();
@@ -126,15 +132,19 @@ describe("the lock of a data directory", () => {
       assert.deepEqual([takenOver, await namesIn(directory)], [[String(process.ppid)], []]);
     }));
 
-  it("lockDirectory refuses the directory if a socket in it fails with another error than a refusal", () =>
-    inTemporary(async (directory) => {
-      await symlink(deadName, join(directory, deadName));
-      await assert.rejects(
-        take(directory),
-        /Cannot tell whether .* is in use: proconsul\.0123456789abcdef\.alive does not answer/,
-      );
-      assert.deepEqual(await readdir(directory), [deadName]);
-    }));
+  itExceptOn(
+    { win32: "the socket is not a file" },
+    "lockDirectory refuses the directory if a socket in it fails with another error than a refusal",
+    () =>
+      inTemporary(async (directory) => {
+        await symlink(deadName, join(directory, deadName));
+        await assert.rejects(
+          take(directory),
+          /Cannot tell whether .* is in use: proconsul\.0123456789abcdef\.alive does not answer/,
+        );
+        assert.deepEqual(await readdir(directory), [deadName]);
+      }),
+  );
 
   it("lockDirectory takes over a lock of 1.0.0-rc.1 that has no socket only if its process has certainly ended", () =>
     inTemporary(async (directory) => {
@@ -167,7 +177,7 @@ describe("the lock of a data directory", () => {
     );
   const onlyFileLock = { fileSystem: onNfs, withSockets: withoutSockets };
   const elsewhere = { code: "storage-failed", message: /in use by .*, perhaps on another machine/ };
-  const needsFlock = { skip: process.platform !== "linux" && "needs the program flock" };
+  const needsFlock = { win32: "it needs flock and statfs of Linux", darwin: "it needs flock and statfs of Linux" };
 
   /** Resolves when the command has started. The result kills it. */
   async function startProcess(...command: string[]): Promise<() => Promise<unknown>> {
@@ -179,7 +189,7 @@ describe("the lock of a data directory", () => {
     };
   }
 
-  it("lockDirectory leaves the directory to an agent on another machine until that agent is killed", needsFlock, () =>
+  itExceptOn(needsFlock, "lockDirectory leaves the directory to an agent on another machine until that agent is killed", () =>
     inTemporary(async (directory) => {
       await leaveDeadSocket(directory);
       await writeFile(join(directory, lockName), `7 - - ${deadName} ${fileLockName}\n`);
@@ -209,15 +219,19 @@ describe("the lock of a data directory", () => {
       assert.equal(got.length, 1);
     }));
 
-  it("lockDirectory keeps out a second caller after the file proconsul.flock was deleted", () =>
-    inTemporary(async (directory) => {
-      const lock = await take(directory, onlyFileLock);
-      await rm(join(directory, fileLockName));
-      await assert.rejects(take(directory, onlyFileLock), /Cannot tell whether .*proconsul\.flock was deleted/);
-      await lock.release();
-    }));
+  itExceptOn(
+    { win32: "a locked file cannot be deleted" },
+    "lockDirectory keeps out a second caller after the file proconsul.flock was deleted",
+    () =>
+      inTemporary(async (directory) => {
+        const lock = await take(directory, onlyFileLock);
+        await rm(join(directory, fileLockName));
+        await assert.rejects(take(directory, onlyFileLock), /Cannot tell whether .*proconsul\.flock was deleted/);
+        await lock.release();
+      }),
+  );
 
-  it("lockDirectory does not take the socket of a local holder for dead through a shared file system", needsFlock, () =>
+  itExceptOn(needsFlock, "lockDirectory does not take the socket of a local holder for dead through a shared file system", () =>
     inTemporary(async (directory) => {
       await leaveDeadSocket(directory);
       await writeFile(join(directory, lockName), `7 - - ${deadName} -\n`);
@@ -237,7 +251,7 @@ describe("the lock of a data directory", () => {
     }),
   );
 
-  it("a child process does not inherit the file lock of a data directory", needsFlock, () =>
+  itExceptOn(needsFlock, "a child process does not inherit the file lock of a data directory", () =>
     inTemporary(async (directory) => {
       const lock = await take(directory, onlyFileLock);
       const kill = await startProcess();
@@ -250,7 +264,7 @@ describe("the lock of a data directory", () => {
     }),
   );
 
-  it("lockDirectory needs the file lock everywhere but on a local disk with sockets", needsFlock, () =>
+  itExceptOn(needsFlock, "lockDirectory needs the file lock everywhere but on a local disk with sockets", () =>
     inTemporary(async (directory) => {
       await (await take(directory)).release();
       assert.deepEqual(await readdir(directory), []);
@@ -276,27 +290,46 @@ describe("a data directory", () => {
       await assert.rejects(files.put("x", utf8("x")), { code: "storage-failed", message: /input\/output error/ });
     }));
 
-  it("NodeFileStore rejects pipes, devices and symlink loops instead of hanging", () =>
+  itExceptOn(
+    { win32: "a folder holds no pipes or devices" },
+    "NodeFileStore rejects pipes, devices and symlink loops instead of hanging",
+    () =>
+      inTemporary(async (directory) => {
+        const log = new NodeDirectory(directory);
+        const files = new NodeFileStore(directory, []);
+        await promisify(execFile)("mkfifo", [join(directory, "pipe")]);
+        await symlink("/dev/zero", join(directory, "device"));
+        await symlink("circle", join(directory, "circle"));
+        await symlink("..", join(directory, "up"));
+        await mkdir(join(directory, "folder"));
+        for (const name of ["pipe", "device"]) {
+          await assert.rejects(log.open(name, "read"), { code: "storage-failed", message: /it is not a regular file/ });
+          await assert.rejects(files.get(name), { code: "storage-failed", message: /it is not a regular file/ });
+          await assert.rejects(files.append(name, utf8("x")), { code: "storage-failed" });
+        }
+        await assert.rejects(files.get("circle"), { code: "storage-failed", message: /too many levels of symbolic links/ });
+        assert.equal(await files.get("folder"), undefined);
+        assert.deepEqual(await files.list(""), ["circle", "device", "pipe", "up"]);
+        // Writing replaces it by a file.
+        await files.put("device", utf8("x"));
+        assert.equal(text((await files.get("device")) ?? utf8("")), "x");
+      }),
+  );
+
+  it("NodeFileStore.put flushes its folder through a handle that the system accepts", () =>
     inTemporary(async (directory) => {
-      const log = new NodeDirectory(directory);
-      const files = new NodeFileStore(directory, []);
-      await promisify(execFile)("mkfifo", [join(directory, "pipe")]);
-      await symlink("/dev/zero", join(directory, "device"));
-      await symlink("circle", join(directory, "circle"));
-      await symlink("..", join(directory, "up"));
-      await mkdir(join(directory, "folder"));
-      for (const name of ["pipe", "device"]) {
-        await assert.rejects(log.open(name, "read"), { code: "storage-failed", message: /it is not a regular file/ });
-        await assert.rejects(files.get(name), { code: "storage-failed", message: /it is not a regular file/ });
-        await assert.rejects(files.append(name, utf8("x")), { code: "storage-failed" });
-      }
-      await assert.rejects(files.get("circle"), { code: "storage-failed", message: /too many levels of symbolic links/ });
-      assert.equal(await files.get("folder"), undefined);
-      assert.deepEqual(await files.list(""), ["circle", "device", "pipe", "up"]);
-      // Writing replaces it by a file.
-      await files.put("device", utf8("x"));
-      assert.equal(text((await files.get("device")) ?? utf8("")), "x");
+      const flushed: unknown[] = [];
+      const open: FileSystem["open"] = async (path, flags, mode) => {
+        const handle = await nodeFileSystem.open(path, flags, mode);
+        const sync = handle.sync.bind(handle);
+        return Object.assign(handle, { sync: () => sync().then(() => void flushed.push(path)) });
+      };
+      await new NodeFileStore(directory, [], { ...nodeFileSystem, open }).put("a", utf8("x"));
+      assert.equal(flushed.at(-1), directory);
     }));
+
+  it("NodeFileStore refuses a reserved name in another case", () =>
+    inTemporary((directory) => assert.rejects(new NodeFileStore(directory, ["raft/wal"]).delete("Raft/WAL/a"), /reserved/)));
 
   it("NodeFileStore works beside unreadable directories such as lost+found", () =>
     inTemporary(async (directory) => {
@@ -324,6 +357,9 @@ describe("a data directory", () => {
       const files = new NodeFileStore(directory, []);
       await files.sweep();
       assert.deepEqual(await files.list("services/"), ["services/b"]);
-      assert.deepEqual((await readdir(directory, { recursive: true })).sort(), ["backup", "services", ...others].sort());
+      assert.deepEqual(
+        (await readdir(directory, { recursive: true })).sort(),
+        ["backup", "services", ...others.map((name) => join(name))].sort(),
+      );
     }));
 });

@@ -4,7 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { removeStaleSocket } from "../../../adapters/node-api/stale-socket.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { assert, describe, itExceptOn } from "../../support/harness.ts";
+
+const needsSocketFiles = { win32: "a named pipe leaves no file" };
 
 describe("stale Unix sockets", () => {
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
@@ -24,7 +26,7 @@ describe("stale Unix sockets", () => {
     await close(server);
   };
 
-  it("removeStaleSocket removes a stale Unix socket, so that its path can be reused", async () => {
+  itExceptOn(needsSocketFiles, "removeStaleSocket removes a stale Unix socket, so that its path can be reused", async () => {
     const path = join(folder, "left");
     await leave(path);
     await assert.rejects(listen(path), { code: "EADDRINUSE" });
@@ -33,7 +35,7 @@ describe("stale Unix sockets", () => {
     assert.equal(await removeStaleSocket(path), false);
   });
 
-  it("removeStaleSocket keeps a listening Unix socket and a regular file", async () => {
+  itExceptOn(needsSocketFiles, "removeStaleSocket keeps a listening Unix socket and a regular file", async () => {
     const [path, plain] = [join(folder, "live"), join(folder, "plain")];
     const server = await listen(path);
     writeFileSync(plain, "kept");
@@ -43,7 +45,7 @@ describe("stale Unix sockets", () => {
     await close(server);
   });
 
-  it("removeStaleSocket succeeds for exactly one of several concurrent callers", async () => {
+  itExceptOn(needsSocketFiles, "removeStaleSocket succeeds for exactly one of several concurrent callers", async () => {
     const path = join(folder, "raced");
     await leave(path);
     const removed = await Promise.all(Array.from({ length: 8 }, () => removeStaleSocket(path)));

@@ -136,15 +136,27 @@ describe("a log file", () => {
     assert.equal(written, "\n2 lines are missing\na\n\n1 lines are missing\nb\n");
   });
 
-  it("LogFile keeps writing to the current file when rotation fails", async () => {
+  it("LogFile rotates and reports the error when an old file cannot be removed", async () => {
     const world = new FakeHost();
     const removeFile = (): Promise<void> => Promise.reject(new Error("remove log/my-1.txt: permission denied"));
     const { file, errors } = await scene({ host: { ...bound(world), removeFile }, rotateBytes: 1, maxFiles: -1 });
     file.write("a");
     file.write("b");
     await file.flushed();
-    assert.equal(text(await world.readFile("log/my-1700000000000000000.txt")), "a\nb\n");
+    assert.equal(text(await world.readFile("log/my-1700000000000000001.txt")), "b\n");
     assert.deepEqual(errors, ["remove log/my-1.txt: permission denied"]);
+  });
+
+  it("LogFile keeps writing to the current file when no new one can be created", async () => {
+    const world = new FakeHost();
+    const host = { ...bound(world) };
+    const { file, errors } = await scene({ host, rotateBytes: 1 });
+    host.writeFile = () => Promise.reject(new Error("permission denied"));
+    file.write("a");
+    file.write("b");
+    await file.flushed();
+    assert.equal(text(await world.readFile("log/my-1700000000000000000.txt")), "a\nb\n");
+    assert.deepEqual(errors, ["permission denied"]);
   });
 
   it("LogFile drops lines beyond its buffer limit and records how many", async () => {

@@ -36,6 +36,13 @@ it("expandTemplate matches Consul's recorded results for address templates", () 
   assert.ok(recorded.length > 100);
 });
 
+it("GetDefaultInterfaces fails on a machine without a default route", () => {
+  const expanded = expandTemplate('{{ GetDefaultInterfaces | attr "address" }}', {
+    interfaces: () => recordedMachine().slice(0, 2),
+  });
+  assert.match(JSON.stringify(expanded), /no default route was found/);
+});
+
 describe("an address template", () => {
   const host = configHost({}, ["10.0.0.5", "8.8.8.8", "192.168.1.7", "fe80::1", "2600::9"]);
   const good: readonly (readonly [string, string])[] = [

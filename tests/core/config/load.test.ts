@@ -207,6 +207,12 @@ describe("config sources", () => {
     assert.deepEqual(warnings.join().match(/(?<=skipping file )[^,]+/g), ["d/unused.pem"]);
   });
 
+  it("loadConfig recognizes a TLS file whose path has the separators of Windows", async () => {
+    const host = configHost({ "d/tls.hcl": 'ca_file = "d\\\\ca.pem"', "d/ca.pem": "not read" });
+    const withSlashes = (path: string) => path.replaceAll("\\", "/");
+    assert.doesNotMatch((await loadConfig({ ...dev, files: ["d"] }, { ...host, withSlashes })).warnings.join(), /skipping/);
+  });
+
   it("-config-format applies to every file regardless of its extension", async () => {
     const config = await loadConfig({ ...dev, files: ["c.txt"], format: "json" }, configHost({ "c.txt": '{"node_name":"c"}' }));
     assert.equal(config.nodeName, "c");

@@ -104,6 +104,17 @@ describe("the DNS plugin", () => {
     assert.equal(bench.datagrams.sockets.size + bench.streams.listening.size, 0);
   });
 
+  it("the DNS plugin shortens a UDP answer to the size that the system can send", async () => {
+    const bench = new Bench();
+    Object.assign(bench.datagrams, { payloadBytesMax: 9216 });
+    for (let port = 1; port <= 500; port++)
+      bench.fake.store.services.push(serviceRecord({ node: "node-a", service: "many", id: `many-${port}`, port }));
+    bench.datagrams.deliver(await bench.start(), client, encodeQuery("many.service.consul", "SRV", { edns: 65_000 }));
+    await settle();
+    const length = bench.datagrams.sent[0]?.payload.length ?? 0;
+    assert.ok(length > 9000 && length <= 9216, `${length} bytes`);
+  });
+
   it("the DNS plugin with port 0 picks a port that is free for both UDP and TCP", async () => {
     const bench = new Bench();
     bench.streams.taken.add(40_001).add(40_002);

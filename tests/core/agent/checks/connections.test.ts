@@ -1,4 +1,5 @@
 /** UDP checks, and checks of services of the operating system. */
+import { serviceQuery } from "../../../../adapters/node-api/service-query.ts";
 import { runUdp } from "../../../../core/agent/checks/connections.ts";
 import { runOsService } from "../../../../core/agent/checks/os-service.ts";
 import type { ProcessCommand, ProcessResult } from "../../../../core/ports/mod.ts";
@@ -32,15 +33,24 @@ describe("a UDP check", () => {
 
 describe("an OS service check", () => {
   const limits = { timeout: 10_000, outputBytesMax: 4096, cancel: new CancelSource() };
-  const trials: readonly [response: string, code: number, said: string][] = [
+  const ofSc = (state: string) => `\r\nNOMBRE_SERVICIO: 4 \r\n        TIPO   : 1  KERNEL_DRIVER\r\n        ESTADO : ${state}\r\n`;
+  const trials: readonly [response: string, code: number, said: string, platform?: NodeJS.Platform][] = [
+    [ofSc("4  RUNNING"), 0, 'passing Service "cron" is healthy', "win32"],
+    [ofSc("2  START_PENDING"), 0, "warning service status: StartPending", "win32"],
+    [ofSc("7  PAUSED"), 0, "critical service status: Paused - OS Service unhealthy", "win32"],
+    ["", 0, "critical service status: unknown - OS Service unhealthy", "win32"],
+    ["", 1060, 'critical Service "cron" is not known to the Windows service manager', "win32"],
+    ["system/cron = {\n\tstate = running\n}", 0, 'passing Service "cron" is healthy', "darwin"],
+    ["\t\tstate = running\n\tstate = not running\n", 0, "critical service status: not running - OS Service unhealthy", "darwin"],
+    ["", 113, 'critical Service "cron" is not known to launchd', "darwin"],
     ["LoadState=loaded\nActiveState=active\n", 0, 'passing Service "cron" is healthy'],
     ["LoadState=loaded\nActiveState=activating\n", 0, "warning service status: activating"],
     ["LoadState=loaded\nActiveState=failed\n", 0, "critical service status: failed - OS Service unhealthy"],
     ["LoadState=not-found\nActiveState=inactive\n", 0, 'critical Service "cron" is not known to systemd'],
     ["Failed to connect to bus\n", 1, "critical Failed to query systemd for the service: Failed to connect to bus"],
   ];
-  for (const [shown, code, said] of trials)
-    it(`an OS service check reports "${said}"`, async () => {
+  for (const [shown, code, said, platform = "linux"] of trials)
+    it(`an OS service check on ${platform} reports "${said}"`, async () => {
       const commands: ProcessCommand[] = [];
       const processes = {
         run: async (command: ProcessCommand): Promise<ProcessResult> => {
@@ -50,11 +60,11 @@ describe("an OS service check", () => {
         start: () => assert.fail("a check's program runs with limits"),
       };
       const { status, output } = await runOsService(
-        { clock: new VirtualClock(), processes },
+        { clock: new VirtualClock(), processes, host: { env: {}, serviceQuery: async (name) => serviceQuery(name, platform) } },
         { ...noCheck, osService: "cron" },
         limits,
       );
       assert.equal(`${status} ${output}`, said);
-      assert.equal(commands[0]?.argv.at(-1), "cron");
+      assert.equal(commands[0]?.argv.at(-1), platform === "darwin" ? "system/cron" : "cron");
     });
 });

@@ -1,0 +1,96 @@
+/** An agent uses the files, pipes, services and CAs of Windows, under Wine. */
+import { X509Certificate } from "node:crypto";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { assert, describe, itWithCleanup } from "../support/harness.ts";
+import { freePorts, root } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
+import { needsWine, Wine } from "../support/wine.ts";
+
+const pem = (name: string): string => readFileSync(join(root, `tests/cases/tls/${name}.pem`), "utf8");
+
+/** Plays Docker, an HTTPS server, and a backup that holds a file until the agent replaces it. */
+const neighbours = String.raw`const fs = require("fs");
+const [https, backup] = process.argv.slice(2);
+require("http").createServer((request, response) => {
+  response.writeHead(request.url.endsWith("/exec") ? 201 : 200).end('{"Id":"1","ExitCode":0}');
+}).listen("\\\\.\\pipe\\docker_engine");
+require("https").createServer({ cert: fs.readFileSync("cert.pem"), key: fs.readFileSync("key.pem") }, (_, response) => response.end()).listen(https);
+require("http").createServer((_, response) => {
+  const names = () => fs.readdirSync("data/services");
+  const held = fs.openSync("data/services/" + names()[0], "r");
+  let seen = 0;
+  const timer = setInterval(() => {
+    if (!names().some((name) => name.endsWith(".tmp")) || ++seen < 10) return;
+    clearInterval(timer);
+    fs.closeSync(held);
+  }, 20);
+  response.end();
+}).listen(backup);`;
+
+/** The registry holds a trusted root as its property 32, under its SHA-1 hash. */
+async function trust(wine: Wine, authority: string): Promise<void> {
+  const { raw, fingerprint } = new X509Certificate(authority);
+  const blob = Buffer.concat([Buffer.from(Uint32Array.of(32, 1, raw.length).buffer), raw]).toString("hex");
+  const key = `HKLM\\Software\\Microsoft\\SystemCertificates\\Root\\Certificates\\${fingerprint.replaceAll(":", "")}`;
+  assert.equal((await wine.run(["reg", "add", key, "/v", "Blob", "/t", "REG_BINARY", "/d", blob, "/f"])).code, 0);
+}
+
+function install(wine: Wine, config: object): void {
+  cpSync(join(root, "dist"), join(wine.drive, "dist"), { recursive: true });
+  mkdirSync(join(wine.drive, "logs"));
+  const files = {
+    ...{ "neighbours.cjs": neighbours, "cert.pem": pem("server"), "key.pem": pem("server.key") },
+    ...{ "my config/agent.json": JSON.stringify(config), "ui/index.html": "index", "ui/GIT~1/config": "hidden" },
+  };
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(wine.drive, name)), { recursive: true });
+    writeFileSync(join(wine.drive, name), content);
+  }
+}
+
+describe("an agent under Wine", needsWine, () => {
+  for (const runtime of [["node"], ["bun"], ["deno", "run", "--allow-all"]] as const)
+    itWithCleanup(`an agent on ${runtime[0]} uses the files, pipes, services and CAs of Windows`, async (test) => {
+      const wine = new Wine();
+      test.after(() => wine.stop());
+      const [http, server, serf_lan, https, backup] = await freePorts(5);
+      const checks = [
+        { name: "docker", docker_container_id: "web", args: ["true"] },
+        { name: "https", http: `https://127.0.0.1:${https}` },
+        { name: "running", os_service: "Eventlog" },
+        { name: "stopped", os_service: "Spooler" },
+      ].map((check) => ({ ...check, interval: "1s" }));
+      install(wine, {
+        ...{ server: true, bootstrap: true, bind_addr: "127.0.0.1", data_dir: "C:\\data", ui_config: { dir: "C:\\ui" } },
+        ...{ log_file: "C:\\logs\\", log_rotate_bytes: 100, log_rotate_max_files: 2, enable_local_script_checks: true },
+        ...{ checks, ports: { http, server, serf_lan, serf_wan: -1, dns: -1 } },
+      });
+      await trust(wine, pem("ca"));
+      const consul = [...runtime, `C:\\dist\\consul-${runtime[0]}.mjs`] as const;
+      wine.start(["node", "neighbours.cjs", String(https), String(backup)]);
+      const agent = wine.start([...consul, "agent", "-config-dir=C:\\my config\\"]);
+      const ask = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
+
+      await waitFor(
+        () => ask("/v1/health/state/any").catch(String),
+        (found) => found.match(/"passing"/g)?.length === 4 && found.includes("service status: Stopped"),
+        (found) => `${found}\n${agent.output()}`,
+      );
+      const { Host, Memory, CPU } = JSON.parse(await ask("/v1/agent/host"));
+      assert.deepEqual([Host.os, Memory.total > 0, CPU.length > 0], ["windows", true, true]);
+      assert.equal(await ask("/ui/GIT~1/config"), "index");
+
+      const register = (Port: number) =>
+        ask("/v1/agent/service/register", { method: "PUT", body: JSON.stringify({ Name: "web", Port }) });
+      assert.equal(await register(1), "");
+      await fetch(`http://127.0.0.1:${backup}`);
+      assert.equal(await register(2), "");
+
+      const saved = await wine.run([...consul, "snapshot", "save", `-http-addr=127.0.0.1:${http}`, "C:\\my config\\a.snap"]);
+      assert.equal(saved.code, 0, saved.output);
+      assert.match((await wine.run([...consul, "agent", "-dev", "-syslog"])).output, /syslog: that needs Linux/);
+      wine.stop();
+      assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
+    });
+});
