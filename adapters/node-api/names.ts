@@ -39,7 +39,8 @@ export function createDnsResolver(
 
 /** Windows has none of the files, and every user could create them in C:\etc. */
 async function readTextOnWindows(path: string): Promise<string | undefined> {
-  if (path !== resolverFile || !isGranted({ name: "sys", kind: "networkInterfaces" })) return undefined;
+  // Deno may name public servers instead of the system's, which must not see private names.
+  if (path !== resolverFile || "Deno" in globalThis) return undefined;
   const servers = new (dns().Resolver)().getServers();
   return servers.map((server) => `nameserver ${server}\n`).join("");
 }

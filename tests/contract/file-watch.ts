@@ -1,4 +1,4 @@
-import { assert, describe } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { claim, deferred, type Subject } from "./subject.ts";
 
 /** The subject's files. A directory comes to exist with its first file. */
@@ -106,6 +106,6 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
       file.end();
     };
     if (link !== undefined)
-      claim(subject, "FileWatch reports a retargeted symlink in the path, as in a Kubernetes ConfigMap", () => linkClaim(link));
+      itExceptOn({ win32: "a symbolic link needs a privilege" }, "FileWatch reports a retargeted symlink in the path, as in a Kubernetes ConfigMap", () => subject.run(() => linkClaim(link)));
   });
 }

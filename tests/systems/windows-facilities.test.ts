@@ -28,11 +28,13 @@ require("http").createServer((_, response) => {
   response.end();
 }).listen(backup);`;
 
-/** The registry holds a trusted root as its property 32, under its SHA-1 hash. */
+/** The registry holds a trusted root as property 32, and its SHA-1 hash as property 3. */
 async function trust(wine: Wine, authority: string): Promise<void> {
   const { raw, fingerprint } = new X509Certificate(authority);
-  const blob = Buffer.concat([Buffer.from(Uint32Array.of(32, 1, raw.length).buffer), raw]).toString("hex");
-  const key = `HKLM\\Software\\Microsoft\\SystemCertificates\\Root\\Certificates\\${fingerprint.replaceAll(":", "")}`;
+  const hash = fingerprint.replaceAll(":", "");
+  const property = (id: number, value: Buffer) => [Buffer.from(Uint32Array.of(id, 1, value.length).buffer), value];
+  const blob = Buffer.concat([...property(3, Buffer.from(hash, "hex")), ...property(32, raw)]).toString("hex");
+  const key = `HKCU\\Software\\Microsoft\\SystemCertificates\\Root\\Certificates\\${hash}`;
   assert.equal((await wine.run(["reg", "add", key, "/v", "Blob", "/t", "REG_BINARY", "/d", blob, "/f"])).code, 0);
 }
 
