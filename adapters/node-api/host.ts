@@ -42,14 +42,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     fileDescriptorsMax,
     memory: createMemoryGauge(),
 
-    report: () => import("./host-report.ts").then(({ hostReport }) => hostReport(clock.wall())),
-    profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
-    machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
-    serviceQuery: (name) => import("./service-query.ts").then(({ serviceQuery }) => serviceQuery(name)),
-    ...(process.platform === "win32" && {
-      dockerHost: "npipe:////./pipe/docker_engine",
-      withSlashes: (path) => path.replaceAll("\\", "/"),
-    }),
+    ...systemFacilities(clock),
     readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
     readPieces: (path) => readPieces(path, inGoWords),
     writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),
@@ -87,8 +80,6 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     },
     stdin,
     notifyServiceManager,
-    // Since macOS 12, its log daemon ignores the socket.
-    ...(process.platform === "linux" && { syslog: (line) => writeToSyslog(clock, line) }),
     onSignal,
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
@@ -96,6 +87,22 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
       return process.exit(code === 0 && outputError !== undefined ? codeOfLostOutput(clock, outputError) : code);
     },
     endBy,
+  };
+}
+
+/** The optional members, which depend on the system or load further code. */
+function systemFacilities(clock: Clock): Partial<Host> {
+  return {
+    report: () => import("./host-report.ts").then(({ hostReport }) => hostReport(clock.wall())),
+    profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
+    machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
+    serviceQuery: (name) => import("./service-query.ts").then(({ serviceQuery }) => serviceQuery(name)),
+    ...(process.platform === "win32" && {
+      dockerHost: "npipe:////./pipe/docker_engine",
+      withSlashes: (path) => path.replaceAll("\\", "/"),
+    }),
+    // Since macOS 12, its log daemon ignores the socket.
+    ...(process.platform === "linux" && { syslog: (line) => writeToSyslog(clock, line) }),
   };
 }
 

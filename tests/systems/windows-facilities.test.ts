@@ -72,19 +72,19 @@ describe("an agent under Wine", needsWine, () => {
       const consul = [...runtime, `C:\\dist\\consul-${runtime[0]}.mjs`] as const;
       wine.start(["node", "neighbours.cjs", String(https), String(backup)]);
       const agent = wine.start([...consul, "agent", "-config-dir=C:\\my config\\"]);
-      const ask = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
+      const send = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
 
       await waitFor(
-        () => ask("/v1/health/state/any").catch(String),
+        () => send("/v1/health/state/any").catch(String),
         (found) => found.match(/"passing"/g)?.length === 4 && found.includes("service status: Stopped"),
         (found) => `${found}\n${agent.output()}`,
       );
-      const { Host, Memory, CPU } = JSON.parse(await ask("/v1/agent/host"));
+      const { Host, Memory, CPU } = JSON.parse(await send("/v1/agent/host"));
       assert.deepEqual([Host.os, Memory.total > 0, CPU.length > 0], ["windows", true, true]);
-      assert.equal(await ask("/ui/GIT~1/config"), "index");
+      assert.equal(await send("/ui/GIT~1/config"), "index");
 
       const register = (Port: number) =>
-        ask("/v1/agent/service/register", { method: "PUT", body: JSON.stringify({ Name: "web", Port }) });
+        send("/v1/agent/service/register", { method: "PUT", body: JSON.stringify({ Name: "web", Port }) });
       assert.equal(await register(1), "");
       await fetch(`http://127.0.0.1:${backup}`);
       assert.equal(await register(2), "");

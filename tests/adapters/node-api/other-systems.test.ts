@@ -1,4 +1,4 @@
-/** What the adapters make of the outputs and errors of Windows and macOS. */
+/** The adapters read the outputs and errors of Windows and macOS. */
 import { socketErrorText } from "../../../adapters/node-api/go-errors.ts";
 import { findDefaultRoute } from "../../../adapters/node-api/interfaces.ts";
 import { assert, it } from "../../support/harness.ts";
