@@ -12,12 +12,11 @@ import type {
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { lazyBuiltin } from "./builtin.ts";
 import { isResourceExhaustion, processStartError } from "./go-errors.ts";
+import { invocationOf, programOf } from "./invocation.ts";
 import { startGroup } from "./process-group.ts";
+import { type ProcessTree, spawnTree } from "./process-tree.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
-
-const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 /**
  * After a command has ended, its output is looked at in this interval. If nothing has come between
@@ -25,10 +24,7 @@ const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:chil
  */
 const strayQuietMillis = 1_000;
 
-/**
- * `ProcessRunner` over node:child_process. `run` gives the command a process group of its own, so
- * that its children can be killed with it.
- */
+/** `ProcessRunner` over node:child_process. */
 export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
   return {
     run: (command, cancel) => runWithRetries(clock, resourceExhaustion, command, cancel),
@@ -52,30 +48,27 @@ async function runWithRetries(
   try {
     return await resourceExhaustion.outlast(attempt, command.timeout);
   } catch (error) {
-    return { kind: "failed", error: processStartError(command.argv[0], error) };
+    return { kind: "failed", error: processStartError(programOf(command.argv), error) };
   }
 }
 
 function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined): Promise<ProcessResult> {
   if (cancel?.aborted === true) return Promise.resolve(cancelled(cancel));
-  const [file, ...args] = command.argv;
-  let child: ChildProcess;
+  const file = programOf(command.argv);
+  let tree: ProcessTree;
   try {
-    child = childProcess().spawn(file, args, {
-      env: { ...process.env, ...command.env },
-      detached: true,
-      stdio: [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"],
-    });
+    tree = spawnTree(invocationOf(command.argv, command.env), [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"]);
   } catch (error) {
     return Promise.resolve({ kind: "failed", error: processStartError(file, error) });
   }
+  const { child, signal } = tree;
   return new Promise((resolve) => {
     const output = new OutputTail(command.outputBytesMax);
     const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
     let killedFor: "timeout" | "cancel" | undefined;
     const kill = (why: "timeout" | "cancel"): void => {
       killedFor ??= why;
-      killGroup(child);
+      signal("SIGKILL");
     };
     const timer = clock.after(command.timeout, () => kill("timeout"));
     const onCancel = (): void => kill("cancel");
@@ -95,25 +88,26 @@ function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined):
       () => output.bytesTotal,
       () => killedFor !== undefined,
     );
-    child.on("close", (code, signal) => {
+    child.on("close", (_, signal) => {
       const said = { output: output.bytes(), outputBytesTotal: output.bytesTotal };
       if (killedFor === "timeout") finish({ kind: "timeout", ...said });
       else if (killedFor === "cancel") finish(cancelled(cancel));
       else if (signal !== null) finish({ kind: "signalled", signal, ...said });
-      else finish({ kind: "exited", code: code ?? -1, ...said, ...(errors && { errors: errors.bytes() }) });
+      else finish({ kind: "exited", code: tree.code(), ...said, ...(errors && { errors: errors.bytes() }) });
     });
   });
 }
 
 function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): RunningCommand {
-  const [file, ...args] = argv;
+  const file = programOf(argv);
   const out = output === "inherit" ? "inherit" : "pipe";
-  let child: ChildProcess;
+  let tree: ProcessTree;
   try {
-    child = childProcess().spawn(file, args, {
-      env: { ...process.env, ...env },
-      stdio: [stdin === "inherit" ? "inherit" : "ignore", out, out],
-    });
+    let invocation = invocationOf(argv, env);
+    // Both outputs of a shell go into one pipe, so that their lines stay in order.
+    if ("line" in argv && out === "pipe" && process.platform !== "win32")
+      invocation = { ...invocation, argv: ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', ...invocation.argv] };
+    tree = spawnTree(invocation, [stdin === "inherit" ? "inherit" : "ignore", out, out]);
   } catch (error) {
     return {
       pid: undefined,
@@ -121,34 +115,25 @@ function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): Ru
       ended: Promise.resolve({ kind: "failed", error: processStartError(file, error) }),
     };
   }
-  let piecesPassed = 0;
+  const { child, signal } = tree;
+  if (out === "inherit" && process.platform === "win32") child.once("exit", () => signal("SIGKILL"));
+  let progress = 0;
+  let piecesPending = 0;
   const passing = async (piece: Bytes): Promise<void> => {
-    if (output !== "inherit") await output(piece);
-    piecesPassed++;
+    piecesPending++;
+    if (output !== "inherit") await output(piece).finally(() => piecesPending--);
+    progress++;
   };
   const closed = new Promise<ProcessExit>((resolve) => {
     child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
-    cutStrayOutput(clock, child, () => piecesPassed);
-    child.on("close", (code, signal) =>
-      resolve(signal === null ? { kind: "exited", code: code ?? -1 } : { kind: "signalled", signal }),
+    // A busy receiver counts as progress, because a runtime need not read ahead meanwhile.
+    cutStrayOutput(clock, child, () => (progress += piecesPending));
+    child.on("close", (_, signal) =>
+      resolve(signal === null ? { kind: "exited", code: tree.code() } : { kind: "signalled", signal }),
     );
   });
   const passed = output === "inherit" ? [] : [child.stdout, child.stderr].map((stream) => passOn(stream, passing));
   const ended = Promise.all([closed, ...passed]).then(([end]) => end);
-  let over = false;
-  child.once("exit", () => {
-    over = true;
-  });
-  // child.kill is not used: after it, Deno reports every end as caused by that signal, whatever the
-  // command made of it.
-  const signal: RunningCommand["signal"] = (name) => {
-    if (child.pid === undefined || over) return;
-    try {
-      process.kill(child.pid, name);
-    } catch {
-      // The command has just ended.
-    }
-  };
   return { pid: child.pid, signal, ended };
 }
 
@@ -190,16 +175,6 @@ function cutStrayOutput(clock: Clock, child: ChildProcess, moved: () => number, 
 
 function cancelled(cancel: Cancel | undefined): ProcessResult {
   return { kind: "failed", error: new AgentError("cancelled", { message: "context canceled", cause: cancel?.reason }) };
-}
-
-/** Kills the whole process group, which a negative process id stands for. */
-function killGroup(child: ChildProcess): void {
-  if (child.pid === undefined) return;
-  try {
-    process.kill(-child.pid, "SIGKILL");
-  } catch {
-    child.kill("SIGKILL");
-  }
 }
 
 function feed(child: ChildProcess, stdin: Bytes | undefined): void {
