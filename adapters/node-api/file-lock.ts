@@ -4,8 +4,8 @@
  * do not inherit it, because all runtimes open files with O_CLOEXEC.
  */
 import { stat } from "node:fs/promises";
-import { dirname } from "node:path";
-import { cLibrary } from "./c-library.ts";
+import { dirname, toNamespacedPath } from "node:path";
+import { cLibrary, openLibrary } from "./c-library.ts";
 import { type DenoFile, denoFiles } from "./deno-files.ts";
 import { type FileHandle, type FileSystem, openRegularFile, windowsLockFlag } from "./file-system.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
@@ -60,6 +60,7 @@ export async function tryLockFile(
     : open("change");
   const file = await opened.catch((error: unknown) => (errnoOf(error) === heldCode ? undefined : Promise.reject(error)));
   if (file === undefined) return undefined;
+  if (process.platform === "win32" && "Bun" in globalThis) return file.close().then(() => tryLockWithKernel32(path));
   let denoFile: DenoFile | undefined;
   const close = async (): Promise<void> => {
     await Promise.allSettled([(async () => denoFile?.close())(), file.close()]);
@@ -72,6 +73,23 @@ export async function tryLockFile(
     throw new Error(`its file system needs a file lock: ${goErrorText(cause)}. Correct that, or use a local disk`, { cause });
   }
   await close();
+  return undefined;
+}
+
+/** Bun's `open` ignores the flag for a lock on Windows. Any failure counts as a held lock. */
+function tryLockWithKernel32(path: string): FileLock | undefined {
+  type Kernel32 = Record<"CreateFileW" | "LockFile" | "CloseHandle", (...args: unknown[]) => number | bigint>;
+  const { CreateFileW, LockFile, CloseHandle } = openLibrary<Kernel32>("kernel32.dll", {
+    CreateFileW: { parameters: ["buffer", "u32", "u32", "pointer", "u32", "u32", "pointer"], result: "isize" },
+    LockFile: { parameters: ["isize", "u32", "u32", "u32", "u32"], result: "i32" },
+    CloseHandle: { parameters: ["isize"], result: "i32" },
+  });
+  const [genericWrite, shareReadWrite, openExisting] = [0x4000_0000, 3, 3];
+  const name = Buffer.from(`${toNamespacedPath(path)}\0`, "utf16le");
+  const handle = CreateFileW(name, genericWrite, shareReadWrite, null, openExisting, 0, null);
+  if (Number(handle) === -1) return undefined;
+  if (LockFile(handle, 0, 0, 1, 0) !== 0) return { close: async () => void CloseHandle(handle) };
+  CloseHandle(handle);
   return undefined;
 }
 
