@@ -217,7 +217,9 @@ async function readLockState(target: DataDirectory, own?: LivenessSocket): Promi
 /** Replaces what earlier processes have left. False if the attempt has to begin again. */
 async function claim(target: DataDirectory, own: OwnLocks, { holder, dead }: LockState): Promise<boolean> {
   // A socket looks dead between bind and listen, so an earlier holder may have removed this one.
-  if (own.socket !== undefined && (await target.sockets.probe(own.socket.name)).kind !== "alive") return false;
+  // On Windows, its file appears only after that.
+  const doubtful = process.platform === "win32" ? undefined : own.socket;
+  if (doubtful !== undefined && (await target.sockets.probe(doubtful.name)).kind !== "alive") return false;
   for (const name of holder === undefined ? dead : [...dead, lockName]) await remove(target, name);
   try {
     const file = await openRegularFile(target.fileSystem, join(target.directory, lockName), "new");
