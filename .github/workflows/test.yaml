@@ -22,10 +22,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest]
+        os: [ubuntu-latest, macos-latest, windows-latest]
         runtime: [node, bun, deno]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 20
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
         with:
@@ -35,14 +35,9 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 20
-      # The default temporary folder is behind a symbolic link, and leaves little of the 104 bytes
-      # that the path of a Unix socket may have.
-      - name: Shorten the temporary folder
-        if: runner.os == 'macOS'
-        run: echo TMPDIR=/private/tmp >>"$GITHUB_ENV"
-      # scripts/test downloads the release of Bun or Deno that scripts/toolchain pins.
+      # This downloads the release of Bun or Deno that scripts/toolchain pins.
       - name: Run the default tests
-        run: ulimit -n 10240 && scripts/test
+        run: npm test
         env:
           CONSUL_RUNTIME: ${{ matrix.runtime }}
 

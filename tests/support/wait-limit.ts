@@ -15,8 +15,9 @@ export async function waitFor<Outcome>(
   act: () => Promise<Outcome>,
   holds: (outcome: Outcome) => boolean,
   describe: (outcome: Outcome) => string = (outcome) => JSON.stringify(outcome),
+  limit = waitLimit,
 ): Promise<Outcome> {
-  const deadline = performance.now() + waitLimit;
+  const deadline = performance.now() + limit;
   for (;;) {
     const attemptedAt = performance.now();
     const outcome = await act();

@@ -8,6 +8,7 @@ import { closeSync, copyFileSync, mkdirSync, openSync, readFileSync, symlinkSync
 import { dirname, join, relative, win32 } from "node:path";
 import { findWine } from "./peer.ts";
 import { temporaryFolder } from "./system.ts";
+import { waitFor } from "./wait-limit.ts";
 
 const found = findWine();
 const installation = "path" in found ? dirname(found.path) : "";
@@ -15,6 +16,9 @@ const [loader, server] = [join(installation, "usr/lib/wine/wine64"), join(instal
 
 /** The options of a test that needs Wine. */
 export const needsWine = { skip: "missing" in found && found.missing };
+
+/** In milliseconds. A first start installs packages, which takes minutes under Wine. */
+const installWaitLimit = 900_000;
 
 const windowsPrograms = ["node", "bun", "deno", "pwsh"] as const;
 
@@ -35,6 +39,8 @@ export interface WindowsProcess {
   readonly ended: Promise<number | null>;
   /** Its standard output and standard error so far. */
   output(): string;
+  /** Resolves when the output matches, and rejects if the program ends before that. */
+  said(pattern: RegExp): Promise<void>;
 }
 
 /** One Windows machine with its own drive, registry and processes. It shares Linux's network. */
@@ -93,7 +99,13 @@ export class Wine {
       : spawn(loader, words, { cwd, env, stdio: ["ignore", file, file] });
     closeSync(file);
     const ended = once(child, "exit").then(([code]) => code as number | null);
-    return { child, ended, output: () => readFileSync(log, "utf8").replaceAll("\r\n", "\n") };
+    const output = () => readFileSync(log, "utf8").replaceAll("\r\n", "\n");
+    const said = async (pattern: RegExp): Promise<void> => {
+      const isDecided = async () => pattern.test(output()) || (child.exitCode ?? child.signalCode) !== null;
+      await waitFor(isDecided, Boolean, output, installWaitLimit);
+      if (!pattern.test(output())) throw new Error(`${name} ended without printing ${pattern}:\n${output()}`);
+    };
+    return { child, ended, output, said };
   }
 
   /** Runs a program to its end. */
