@@ -32,9 +32,17 @@ export function createDnsResolver(
   return new DnsResolver({
     ...dependencies,
     host,
-    readText,
+    readText: dependencies.host.platform === "win32" ? readTextOnWindows : readText,
     ...(usesSystemResolver ? { systemLookup: new SystemResolver().resolve } : {}),
   });
+}
+
+/** Windows has none of the files, and every user could create them in C:\etc. */
+async function readTextOnWindows(path: string): Promise<string | undefined> {
+  // Deno may name public servers instead of the system's, which must not see private names.
+  if (path !== resolverFile || "Deno" in globalThis) return undefined;
+  const servers = new (dns().Resolver)().getServers();
+  return servers.map((server) => `nameserver ${server}\n`).join("");
 }
 
 /** Lets the system look up a few names at a time. The others wait in line. */
