@@ -139,12 +139,16 @@ export function requestContract(subject: Subject<"datagrams">): void {
     const { exchange } = datagrams;
     assert.ok(exchange !== undefined);
     claim(subject, "a UDP request to a host name returns the response", async () => {
-      const server = await datagrams.bind({ host: subject.address, port: 0 }, ({ from, payload }) =>
-        server.send(from, utf8(`${text(payload)}!`)),
-      );
+      const serve = async (host: string, port: number) => {
+        const socket = await datagrams.bind({ host, port }, ({ from, payload }) => socket.send(from, utf8(`${text(payload)}!`)));
+        return socket;
+      };
+      const server = await serve(subject.address, await subject.port());
+      // Windows and macOS name ::1 first for localhost. Other machines may have no IPv6.
+      const overIpv6 = await serve("::1", server.local.port).catch(() => undefined);
       const response = await exchange({ host: "localhost", port: server.local.port }, utf8("well"), { timeout: ample });
       assert.equal(text(response ?? utf8("")), "well!");
-      await server.close();
+      await Promise.all([server.close(), overIpv6?.close()]);
     });
 
     claim(subject, "a UDP request without a response ends at its timeout or when it is cancelled", async () => {

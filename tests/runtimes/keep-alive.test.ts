@@ -9,7 +9,7 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { silent } from "../support/raft-driver.ts";
 
@@ -23,8 +23,9 @@ function timersOf(ports: readonly number[]): string[] {
   return [...readFileSync("/proc/net/tcp", "latin1").matchAll(row)].map(([, timer = ""]) => timer);
 }
 
-// Only Linux shows the timers of a socket.
-if (process.platform === "linux")
+const reason = "only Linux shows the timers of a socket";
+const others = { win32: reason, darwin: reason };
+
   describe("TCP keep-alive", () => {
     const clock = createClock();
     const admission = new ConnectionAdmission(
@@ -42,7 +43,7 @@ if (process.platform === "linux")
     const at = { host: "127.0.0.1", port: 0 };
     const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
 
-    it("TCP keep-alive is enabled on both ends of a connection between agents", async () => {
+    itExceptOn(others, "TCP keep-alive is enabled on both ends of a connection between agents", async () => {
       const listener = await streams.listen(at, () => {});
       const near = await streams.connect(listener.local, { timeout: 60_000 });
       await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
@@ -50,7 +51,7 @@ if (process.platform === "linux")
       await listener.close();
     });
 
-    it("TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
+    itExceptOn(others, "TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
       const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
       const listener = await createHttpServer(clock, silent, admission).serve({
         at,

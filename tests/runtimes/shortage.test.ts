@@ -7,7 +7,7 @@ import type { Address } from "../../core/ports/net.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { ample } from "../contract/subject.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 
 const create = "Bun" in globalThis ? createBunRuntime : "Deno" in globalThis ? createDenoRuntime : createNodeRuntime;
 const exhaustionTime: Millis = 300;
@@ -23,7 +23,8 @@ function takeAll(): number[] {
 }
 
 describe("file descriptor exhaustion", () => {
-  it("TCP, HTTP, UDP, process and file operations wait for a free file descriptor instead of failing", async () => {
+  const reasons = { win32: "sockets and processes take no file descriptors on Windows" };
+  itExceptOn(reasons, "TCP, HTTP, UDP, process and file operations wait for a free file descriptor instead of failing", async () => {
     const { clock, datagrams, host, httpClient, httpServer, processes, streams } = create({ logSink: () => {} });
     const at = { host: "127.0.0.1", port: 0 };
     const server = await httpServer.serve({

@@ -1,7 +1,7 @@
 /** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import type * as x509Types from "@peculiar/x509";
@@ -408,8 +408,8 @@ describe("an agent's certificates", () => {
         [{ ca_file: "", verify_server_hostname: true }, /^VerifyOutgoing set, and no CA certificate provided!/],
         [{ key_file: "/nope" }, /^Failed to load cert\/key pair: open \/nope: no such file/],
         [{ key_file: files.cert_file }, /^Failed to load cert\/key pair: /],
-        [{ ca_file: files.key_file }, /^Error loading from \S+: Couldn't parse PEM: the file holds no certificate$/],
-        [{ ca_file: "/dev/zero" }, /is not a plain file/],
+        [{ ca_file: files.key_file }, /^Error loading from .+: Couldn't parse PEM: the file holds no certificate$/],
+        [{ ca_file: devNull }, /is not a plain file/],
         [{ ca_file: "", ca_path: join(folder, "empty") }, /^Error loading from CAPath: no CAs found/],
       ] as const;
       for (const [config, message] of table) await assert.rejects(start(config), { code: "config-invalid", message });

@@ -58,9 +58,9 @@ export class SimulatedFileSystem {
     readSmall: (path: string) => this.#call(() => this.#holderOf(path).read(basename(path))),
     rename: (from: string, to: string) => this.#change(() => this.#holderOf(from).rename(basename(from), basename(to))),
     unlink: (path: string) => this.#change(() => this.#holderOf(path).remove(basename(path))),
-    open: (path: string, flags: number | "r") =>
+    open: (path: string, flags: number | "r" | "r+") =>
       this.#change(() => {
-        if (flags === "r") return this.#openedFolder(path);
+        if (typeof flags === "string") return this.#openedFolder(path);
         const files = this.#filesIn(dirname(path));
         return this.#openedFile(files, files.create(basename(path)), (flags & constants.O_DSYNC) !== 0);
       }),

@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createDataDirInspector } from "../../../adapters/compose/data-files.ts";
+import { fileLockName } from "../../../adapters/node-api/directory-lock.ts";
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
@@ -54,9 +55,9 @@ async function consul(argv: readonly string[], { changesMax = Number.POSITIVE_IN
 const migrate = (verb: string, dataDir: string, file: string, ...flags: string[]) =>
   consul(["migrate", verb, `-data-dir=${dataDir}`, ...flags, file]);
 
-/** All files below a folder, with their content. */
+/** All files below a folder, with their content, but for the lock file that Windows leaves. */
 function contentOf(path: string): Record<string, string> {
-  const names = (readdirSync(path, { recursive: true }) as string[]).filter((name) => statSync(join(path, name)).isFile());
+  const names = (readdirSync(path, { recursive: true }) as string[]).filter((name) => !(process.platform === "win32" && name === fileLockName) && statSync(join(path, name)).isFile());
   return Object.fromEntries(names.sort().map((name) => [name, readFileSync(join(path, name), "base64")]));
 }
 

@@ -187,7 +187,8 @@ describe("an agent that denies by default", () => {
       await kept.ready();
       await untilCatalogHas("consul filed", kept);
       assert.equal(readFileSync(file, "utf8"), `{"config_file_service_registration":"${managementSecret}"}`);
-      assert.equal(statSync(file).mode & 0o777, 0o600);
+      // Windows has no modes: a file inherits the access list of its folder.
+      if (process.platform !== "win32") assert.equal(statSync(file).mode & 0o777, 0o600);
       await kept.stop();
       kept = await start();
       assert.equal(kept.api.tokens.get("registration"), managementSecret);

@@ -1,5 +1,6 @@
 import { renameSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
+import { devNull } from "node:os";
 import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { scriptLine } from "../../../support/child-script.ts";
@@ -57,10 +58,11 @@ describe("provider=exec", () => {
 });
 
 describe("provider=file", () => {
+  const entryOf = (path: string): string => `provider=file path=${JSON.stringify(path)}`;
   const file = (name: string, content: string): string => {
     writeFileSync(join(folder, "new"), content);
     renameSync(join(folder, "new"), join(folder, name));
-    return `provider=file path=${join(folder, name)}`;
+    return entryOf(join(folder, name));
   };
 
   play("provider=file joins an agent that is added to the file after retry_join has succeeded", async (scene) => {
@@ -77,8 +79,8 @@ describe("provider=file", () => {
   });
 
   it("provider=file rejects a missing file, an oversized file, a directory and a device", async () => {
-    await assert.rejects(find(`provider=file path=${folder}/none`), /none: no such file/);
-    for (const entry of [file("huge", "a\n".repeat(200_000)), `provider=file path=${folder}`, "provider=file path=/dev/zero"])
+    await assert.rejects(find(entryOf(join(folder, "none"))), /none: no such file/);
+    for (const entry of [file("huge", "a\n".repeat(200_000)), entryOf(folder), entryOf(devNull)])
       await assert.rejects(find(entry), /must be a regular file of at most/);
   });
 });
@@ -91,5 +93,5 @@ describe("auto-join credentials files", () => {
     "gce project_name=p tag_value=v credentials_file",
   ])
     it(`auto-join rejects a device as a credentials file: ${entry}`, () =>
-      assert.rejects(find(`provider=${entry}=/dev/null`), /must be a regular file of at most/));
+      assert.rejects(find(`provider=${entry}=${JSON.stringify(devNull)}`), /must be a regular file of at most/));
 });

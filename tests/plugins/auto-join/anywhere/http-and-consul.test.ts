@@ -40,7 +40,7 @@ describe("provider=http", () => {
     const [ca, ...others] = Object.entries({ ca: caPem?.[0], cert: certificatePem, key: keyPem, token: "sesame\n" }).map(
       ([name, content = ""]) => {
         writeFileSync(join(folder, name), content);
-        return `${name}_file=${join(folder, name)}`;
+        return `${name}_file=${JSON.stringify(join(folder, name))}`;
       },
     );
     await assert.rejects(find(`provider=http url=${url} ${others.join(" ")}`), /certificate/);

@@ -31,6 +31,8 @@ export interface ApiRequest {
 export type Api = (request: ApiRequest) => Response | Promise<Response>;
 
 export interface Setting {
+  /** The system whose conventions `env` and `files` follow. Default: "linux". */
+  readonly platform?: string;
   /** By origin. */
   readonly apis?: Readonly<Record<string, Api>>;
   readonly env?: StringMap;
@@ -90,9 +92,10 @@ export function clientOf({ apis = {} }: Setting): HttpClient {
   };
 }
 
-function hostOf({ env, files = {} }: Setting): Host {
+function hostOf({ env, files = {}, platform = "linux" }: Setting): Host {
   return {
     ...runtime.host,
+    platform,
     env: { HOME: "/me", ...env },
     stat: async (path) => (files[path] === undefined ? undefined : { kind: "file", size: files[path].length }),
     readFile: async (path) => utf8(files[path] as string),

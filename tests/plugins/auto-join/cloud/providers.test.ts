@@ -315,6 +315,11 @@ describe("k8s", () => {
     ...user({ token: "old" }, { "/empty": "", "/first": `users: [{ name: me, user: { token: ${validToken} } }]` }),
     env: { KUBECONFIG: "/none:/empty:/first:/me/.kube/config" },
   });
+  itGives("provider=k8s on Windows splits KUBECONFIG at semicolons", consulPods, {
+    ...user({ token: "old" }, { "C:\\first": `users: [{ name: me, user: { token: ${validToken} } }]` }),
+    env: { KUBECONFIG: "C:\\first;/me/.kube/config" },
+    platform: "win32",
+  });
   const env = [{ name: "ANSWER", value: JSON.stringify({ status: { token: validToken } }) }];
   const program = (source: string) => {
     const [command, ...args] = script(source);
