@@ -106,6 +106,10 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
       file.end();
     };
     if (link !== undefined)
-      itExceptOn({ win32: "a symbolic link needs a privilege" }, "FileWatch reports a retargeted symlink in the path, as in a Kubernetes ConfigMap", () => subject.run(() => linkClaim(link)));
+      itExceptOn(
+        { win32: "a symbolic link needs a privilege" },
+        "FileWatch reports a retargeted symlink in the path, as in a Kubernetes ConfigMap",
+        () => subject.run(() => linkClaim(link)),
+      );
   });
 }

@@ -33,7 +33,10 @@ describe("the agent under a service manager", () => {
       for (const folder of [config, state]) mkdirSync(folder, { recursive: true });
       const [http, serf_lan] = await freePorts(2);
       writeFileSync(join(config, "a.json"), JSON.stringify({ bind_addr: "127.0.0.1", ports: { http, serf_lan, dns: -1 } }));
-      const child = spawn(consulPath, args, { cwd: "/", stdio: ["ignore", "ignore", "inherit", request === "SIGTERM" ? "ignore" : "ipc"] });
+      const child = spawn(consulPath, args, {
+        cwd: "/",
+        stdio: ["ignore", "ignore", "inherit", request === "SIGTERM" ? "ignore" : "ipc"],
+      });
       test.after(() => child.kill("SIGKILL"));
       await waitFor(() => fetch(`http://127.0.0.1:${http}/v1/agent/self`).catch(() => undefined), Boolean);
       if (request === "SIGTERM") child.kill();

@@ -26,43 +26,43 @@ function timersOf(ports: readonly number[]): string[] {
 const reason = "only Linux shows the timers of a socket";
 const others = { win32: reason, darwin: reason };
 
-  describe("TCP keep-alive", () => {
-    const clock = createClock();
-    const admission = new ConnectionAdmission(
-      () => undefined,
-      { log() {} },
-      () => new ConnectionBudget(Infinity),
-    );
-    const resourceExhaustion = new ExhaustionRetrier(clock, silent);
-    const streams = createStreams({
-      clock,
-      names: () => assert.fail("all addresses are literal"),
-      admission,
-      resourceExhaustion,
-    });
-    const at = { host: "127.0.0.1", port: 0 };
-    const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
-
-    itExceptOn(others, "TCP keep-alive is enabled on both ends of a connection between agents", async () => {
-      const listener = await streams.listen(at, () => {});
-      const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
-      near.abort(new Error("over"));
-      await listener.close();
-    });
-
-    itExceptOn(others, "TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
-      const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
-      const listener = await createHttpServer(clock, silent, admission).serve({
-        at,
-        fetch: () => new Response("") as never,
-        limits,
-      });
-      assert.ok("port" in listener.local);
-      const { port } = listener.local;
-      const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await waitFor(async () => timersOf([near.local.port, port]), bothAlive);
-      near.abort(new Error("over"));
-      await listener.close(0);
-    });
+describe("TCP keep-alive", () => {
+  const clock = createClock();
+  const admission = new ConnectionAdmission(
+    () => undefined,
+    { log() {} },
+    () => new ConnectionBudget(Infinity),
+  );
+  const resourceExhaustion = new ExhaustionRetrier(clock, silent);
+  const streams = createStreams({
+    clock,
+    names: () => assert.fail("all addresses are literal"),
+    admission,
+    resourceExhaustion,
   });
+  const at = { host: "127.0.0.1", port: 0 };
+  const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
+
+  itExceptOn(others, "TCP keep-alive is enabled on both ends of a connection between agents", async () => {
+    const listener = await streams.listen(at, () => {});
+    const near = await streams.connect(listener.local, { timeout: 60_000 });
+    await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
+    near.abort(new Error("over"));
+    await listener.close();
+  });
+
+  itExceptOn(others, "TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
+    const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
+    const listener = await createHttpServer(clock, silent, admission).serve({
+      at,
+      fetch: () => new Response("") as never,
+      limits,
+    });
+    assert.ok("port" in listener.local);
+    const { port } = listener.local;
+    const near = await streams.connect(listener.local, { timeout: 60_000 });
+    await waitFor(async () => timersOf([near.local.port, port]), bothAlive);
+    near.abort(new Error("over"));
+    await listener.close(0);
+  });
+});

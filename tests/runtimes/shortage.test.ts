@@ -24,34 +24,38 @@ function takeAll(): number[] {
 
 describe("file descriptor exhaustion", () => {
   const reasons = { win32: "sockets and processes take no file descriptors on Windows" };
-  itExceptOn(reasons, "TCP, HTTP, UDP, process and file operations wait for a free file descriptor instead of failing", async () => {
-    const { clock, datagrams, host, httpClient, httpServer, processes, streams } = create({ logSink: () => {} });
-    const at = { host: "127.0.0.1", port: 0 };
-    const server = await httpServer.serve({
-      at,
-      fetch: () => new Response("") as never,
-      direct: () => ({ status: 200, headers: [], body: utf8("served") }),
-      limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 100 },
-    });
-    const { port } = server.local as Address;
-    const echo = await datagrams.bind(at, ({ from, payload }) => echo.send(from, payload.slice()));
-    const taken = takeAll();
-    const outcomes = Promise.all([
-      streams.connect({ host: "127.0.0.1", port }, { timeout: ample }).then((stream) => stream.abort(new Error("done"))),
-      httpClient.request({ method: "GET", url: `http://127.0.0.1:${port}/`, timeout: ample }),
-      datagrams.bind(at, () => {}).then((socket) => socket.close()),
-      datagrams.exchange?.({ host: "127.0.0.1", port: echo.local.port }, utf8("asked"), { timeout: ample }),
-      processes.run({ argv: ["/bin/echo", "ran"], env: {}, timeout: ample, outputBytesMax: 100 }),
-      host.readFile("/dev/null"),
-    ]);
-    assert.ok(host.memory().residentBytes >= 0);
-    clock.after(exhaustionTime, () => {
-      for (const descriptor of taken) closeSync(descriptor);
-    });
-    const [, response, , result, command] = await outcomes;
-    assert.equal(text(response.body), "served");
-    assert.deepEqual(command.kind === "exited" ? text(command.output) : command, "ran\n");
-    assert.equal(result && text(result), "asked");
-    await Promise.all([server.close(0), echo.close()]);
-  });
+  itExceptOn(
+    reasons,
+    "TCP, HTTP, UDP, process and file operations wait for a free file descriptor instead of failing",
+    async () => {
+      const { clock, datagrams, host, httpClient, httpServer, processes, streams } = create({ logSink: () => {} });
+      const at = { host: "127.0.0.1", port: 0 };
+      const server = await httpServer.serve({
+        at,
+        fetch: () => new Response("") as never,
+        direct: () => ({ status: 200, headers: [], body: utf8("served") }),
+        limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 100 },
+      });
+      const { port } = server.local as Address;
+      const echo = await datagrams.bind(at, ({ from, payload }) => echo.send(from, payload.slice()));
+      const taken = takeAll();
+      const outcomes = Promise.all([
+        streams.connect({ host: "127.0.0.1", port }, { timeout: ample }).then((stream) => stream.abort(new Error("done"))),
+        httpClient.request({ method: "GET", url: `http://127.0.0.1:${port}/`, timeout: ample }),
+        datagrams.bind(at, () => {}).then((socket) => socket.close()),
+        datagrams.exchange?.({ host: "127.0.0.1", port: echo.local.port }, utf8("asked"), { timeout: ample }),
+        processes.run({ argv: ["/bin/echo", "ran"], env: {}, timeout: ample, outputBytesMax: 100 }),
+        host.readFile("/dev/null"),
+      ]);
+      assert.ok(host.memory().residentBytes >= 0);
+      clock.after(exhaustionTime, () => {
+        for (const descriptor of taken) closeSync(descriptor);
+      });
+      const [, response, , result, command] = await outcomes;
+      assert.equal(text(response.body), "served");
+      assert.deepEqual(command.kind === "exited" ? text(command.output) : command, "ran\n");
+      assert.equal(result && text(result), "asked");
+      await Promise.all([server.close(0), echo.close()]);
+    },
+  );
 });

@@ -14,7 +14,7 @@ import type { LogEntry, RaftWrite, Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { collect, entry, storageContract, stream } from "../contract/storage.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { assert, describe, it, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 
 const clock = createClock();
@@ -193,9 +193,10 @@ describe("the WAL on disk", () => {
       assert.equal((await readFile(path)).indexOf("bbbb"), -1);
     }));
 
-  // Only Linux tells how a file is open. Deno writes through another descriptor, and syncs apart.
-  if (process.platform === "linux" && !("Deno" in globalThis))
-    it("the WAL opens its segments with O_DSYNC", () =>
+  const reason = "only Linux makes a write durable with this flag";
+  // Deno writes through another descriptor, and syncs apart.
+  if (!("Deno" in globalThis))
+    itExceptOn({ win32: reason, darwin: reason }, "the WAL opens its segments with O_DSYNC", () =>
       inTemporary(async (directory) => {
         const handles: FileHandle[] = [];
         const open: FileSystem["open"] = async (path, flags, mode) => {
@@ -215,7 +216,8 @@ describe("the WAL on disk", () => {
           assert.ok((Number.parseInt(flags, 8) & constants.O_DSYNC) !== 0, `${boot}: ${flags}`);
           await store.close();
         }
-      }));
+      }),
+    );
 
   it("WAL recovery fails when records that were marked durable are missing", () =>
     inTemporary(async (directory) => {

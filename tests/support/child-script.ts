@@ -28,4 +28,7 @@ export function script(source: string): [string, ...string[]] {
 }
 
 /** Like `script`, as a line for sh or cmd. */
-export const scriptLine = (source: string): string => script(source).map((word) => `"${word}"`).join(" ");
+export const scriptLine = (source: string): string =>
+  script(source)
+    .map((word) => `"${word}"`)
+    .join(" ");

@@ -109,13 +109,13 @@ function exitWithOpenResources(): never {
 const consulPorts: Ports = { http: 8500, dns: 8600, server: 8300, serfLan: 8301, serfWan: 8302 };
 
 export function portFlags(ports: Ports): string[] {
- return [
-            `-http-port=${ports.http}`,
-            `-dns-port=${ports.dns}`,
-            `-server-port=${ports.server}`,
-            `-serf-lan-port=${ports.serfLan}`,
-            `-serf-wan-port=${ports.serfWan}`,
-          ];
+  return [
+    `-http-port=${ports.http}`,
+    `-dns-port=${ports.dns}`,
+    `-server-port=${ports.server}`,
+    `-serf-lan-port=${ports.serfLan}`,
+    `-serf-wan-port=${ports.serfWan}`,
+  ];
 }
 
 export class RunningAgent {
@@ -148,10 +148,7 @@ export class RunningAgent {
     const { address } = options;
     const [http, dns, server, serfLan, serfWan] = (await freePorts(5)) as [number, number, number, number, number];
     const ports = address === undefined ? (options.ports ?? { http, dns, server, serfLan, serfWan }) : consulPorts;
-    const flags =
-      address === undefined
-        ? portFlags(ports)
-        : [`-bind=${address}`, `-client=${address}`];
+    const flags = address === undefined ? portFlags(ports) : [`-bind=${address}`, `-client=${address}`];
     // Since Consul 1.14, every server also listens on this port, by default 8503.
     if (process.env["TEST_GRPC_TLS_PORT"]) flags.push(`-hcl=ports { grpc_tls = ${(await freePorts(1))[0]} }`);
     const child = spawn(...consulCommand(["agent", ...(options.args ?? ["-dev"]), ...flags], options.command), {

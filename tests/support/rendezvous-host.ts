@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { assert } from "./harness.ts";
 import { waitFor } from "./wait-limit.ts";
-import { consulPath } from "./program.ts";
+import { consulCommand } from "./program.ts";
 
 export interface RendezvousHost {
   readonly url: string;
@@ -15,7 +15,7 @@ export interface RendezvousHost {
 
 export async function startRendezvous(directory: string, flags: readonly string[] = []): Promise<RendezvousHost> {
   const bind = '-bind={{ GetAllInterfaces | include "network" "127.0.0.1/8" | attr "address" }}';
-  const child = spawn(consulPath, ["rendezvous", `-data-dir=${directory}`, bind, "-port=0", ...flags]);
+  const child = spawn(...consulCommand(["rendezvous", `-data-dir=${directory}`, bind, "-port=0", ...flags]));
   process.once("exit", () => child.kill("SIGKILL"));
   const ended = once(child, "close");
   let output = "";

@@ -1,4 +1,5 @@
 // as-mac.sh preloads this into each Node process.
+const { spawnSync } = require("node:child_process");
 const fs = require("node:fs");
 const { syncBuiltinESMExports } = require("node:module");
 
@@ -7,6 +8,17 @@ const apply = (original, self, [path, ...rest]) => original.call(self, hideProc(
 for (const functions of [fs, fs.promises])
   for (const [name, original] of Object.entries(functions))
     if (/^[a-z]/.test(name) && typeof original === "function") functions[name] = new Proxy(original, { apply });
+
+// Linux lacks O_EXLOCK. A lock that a child takes on an inherited descriptor has the same effect.
+const exclusiveLock = 0x20;
+const { open } = fs.promises;
+fs.promises.open = async (path, flags, mode) => {
+  const file = await open(path, flags, mode);
+  if (!(flags & exclusiveLock) || spawnSync("/usr/bin/flock", ["--nonblock", "0"], { stdio: [file.fd] }).status === 0)
+    return file;
+  await file.close();
+  throw Object.assign(new Error(`EAGAIN: resource temporarily unavailable, open '${path}'`), { code: "EAGAIN" });
+};
 syncBuiltinESMExports();
 
 // `process.platform` is "darwin" for the program and the tests. Node itself, npm packages and

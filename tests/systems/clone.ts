@@ -30,7 +30,8 @@ export function cloneOnWindows(wine: Wine): string {
 export function assertTestsPassed(system: string, { code, output }: { code: number | null; output: string }): void {
   console.log(output);
   assert.equal(code, 0);
-  const [summary, passed, skipped = 0] = /^(\d+) passed, 0 failed(?:, (\d+) skipped)?$/m.exec(output) ?? assert.fail("no summary");
+  const [summary, passed, skipped = 0] =
+    /^(\d+) passed, 0 failed(?:, (\d+) skipped)?$/m.exec(output) ?? assert.fail("no summary");
   console.log(`MEASURED: npm test ${system}: ${summary}`);
   assert.ok(Number(skipped) < skippedShareMax * (Number(passed) + Number(skipped)), summary);
 }

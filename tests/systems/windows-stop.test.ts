@@ -27,13 +27,20 @@ console.log("running!");`;
 describe("stopping on Windows", needsWine, () => {
   let wine: Wine;
   const write = (path: string, content: string): void => writeFileSync(join(wine.drive, path), content);
-  const until = (read: () => string, pattern: RegExp) => waitFor(async () => read(), (all) => pattern.test(all));
+  const until = (read: () => string, pattern: RegExp) =>
+    waitFor(
+      async () => read(),
+      (all) => pattern.test(all),
+    );
   before(async () => {
     wine = new Wine();
     cpSync(join(root, "dist"), join(wine.drive, "dist"), { recursive: true });
     mkdirSync(join(wine.drive, "consul/config"), { recursive: true });
     const [http, serf_lan] = await freePorts(2);
-    write("consul/config/a.json", JSON.stringify({ bind_addr: "127.0.0.1", pid_file: "C:\\pid", ports: { http, serf_lan, dns: -1 } }));
+    write(
+      "consul/config/a.json",
+      JSON.stringify({ bind_addr: "127.0.0.1", pid_file: "C:\\pid", ports: { http, serf_lan, dns: -1 } }),
+    );
     write("send.mjs", sender);
     write("client.mjs", client);
     // Wine shuts down when only services are left.
@@ -50,10 +57,17 @@ describe("stopping on Windows", needsWine, () => {
     const installed = await wine.run(["cmd", "/c", "C:\\install.cmd"]);
     assert.equal(installed.code, 0, installed.output);
     const data = join(wine.drive, "consul/data");
-    const log = (): string => readdirSync(data).filter((name) => name.endsWith(".log")).map((name) => readFileSync(join(data, name))).join("");
+    const log = (): string =>
+      readdirSync(data)
+        .filter((name) => name.endsWith(".log"))
+        .map((name) => readFileSync(join(data, name)))
+        .join("");
     await until(log, /Started HTTP|Starting server/);
     assert.equal((await wine.run(["sc", "stop", "consul"])).code, 0);
-    const { output } = await waitFor(() => wine.run(["sc", "query", "consul"]), ({ output }) => output.includes("STOPPED"));
+    const { output } = await waitFor(
+      () => wine.run(["sc", "query", "consul"]),
+      ({ output }) => output.includes("STOPPED"),
+    );
     assert.match(output, /WIN32_EXIT_CODE\s*: 0 /);
     assert.match(log(), /Gracefully shutting down.*Exit code: code=0/s);
   });

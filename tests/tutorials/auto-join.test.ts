@@ -1,12 +1,14 @@
 /** The tutorial for Atlas auto-join, with `consul rendezvous` in the place of Atlas. */
 import { assert, it } from "../support/harness.ts";
-import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulCommand, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { startRendezvous } from "../support/rendezvous-host.ts";
 import { until } from "../support/until.ts";
 
 it("two agents with -atlas-join find each other without knowing an address", async () => {
   const directory = temporaryFolder();
-  const token = (await run(consulPath, ["rendezvous", "token", "create", "me/tutorial", `-data-dir=${directory}`])).stdout.trim();
+  const token = (
+    await run(...consulCommand(["rendezvous", "token", "create", "me/tutorial", `-data-dir=${directory}`]))
+  ).stdout.trim();
   const rendezvous = await startRendezvous(directory);
   const atlas = ["-atlas-join", "-atlas=me/tutorial", `-atlas-token=${token}`];
   const start = (...args: readonly string[]): Promise<RunningAgent> =>

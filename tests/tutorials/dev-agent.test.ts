@@ -6,7 +6,7 @@ import { after, before } from "node:test";
 import { proconsulVersion } from "../../core/version.ts";
 import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulCommand, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -163,7 +163,7 @@ describe("consul agent -dev", () => {
 
 describe("the CLI without an agent", () => {
   it("`consul version` prints Consul v1.21.4", async () => {
-    const { stdout, code } = await run(consulPath, ["version"]);
+    const { stdout, code } = await run(...consulCommand(["version"]));
     assert.match(stdout, /^Consul v1\.21\.4\n/);
     assert.equal(code, 0);
   });

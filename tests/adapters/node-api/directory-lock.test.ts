@@ -5,7 +5,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { chown, link, mkdir, mkdtemp, readdir, readlink, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -239,15 +239,6 @@ describe("the lock of a data directory", () => {
       await assert.rejects(requireUnlocked(directory, onNfs), /Cannot tell whether/);
       const unknown = { ...nodeFileSystem, statfs: () => Promise.reject(new Error("denied")) };
       await (await take(directory, { fileSystem: unknown })).release();
-    }),
-  );
-
-  it("root gives a new proconsul.flock to the owner of the directory", { skip: process.getuid?.() !== 0 && "needs root" }, () =>
-    inTemporary(async (directory) => {
-      await chown(directory, 1234, 5678);
-      await (await take(directory, { fileSystem: onNfs })).release();
-      const { uid, gid } = await stat(join(directory, fileLockName));
-      assert.deepEqual([uid, gid], [1234, 5678]);
     }),
   );
 

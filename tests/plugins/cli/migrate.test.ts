@@ -55,9 +55,11 @@ async function consul(argv: readonly string[], { changesMax = Number.POSITIVE_IN
 const migrate = (verb: string, dataDir: string, file: string, ...flags: string[]) =>
   consul(["migrate", verb, `-data-dir=${dataDir}`, ...flags, file]);
 
-/** All files below a folder, with their content, but for the lock file that Windows leaves. */
+/** The content of all files below a folder, but for the lock file that Windows and macOS keep. */
 function contentOf(path: string): Record<string, string> {
-  const names = (readdirSync(path, { recursive: true }) as string[]).filter((name) => !(process.platform === "win32" && name === fileLockName) && statSync(join(path, name)).isFile());
+  const names = (readdirSync(path, { recursive: true }) as string[]).filter(
+    (name) => (process.platform === "linux" || name !== fileLockName) && statSync(join(path, name)).isFile(),
+  );
   return Object.fromEntries(names.sort().map((name) => [name, readFileSync(join(path, name), "base64")]));
 }
 

@@ -1,0 +1,19 @@
+/** This test of the directory lock needs root, which the default tier does without. */
+import { chown, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { createClock } from "../../adapters/node-api/clock.ts";
+import { fileLockName, lockDirectory } from "../../adapters/node-api/directory-lock.ts";
+import { type FileSystem, nodeFileSystem } from "../../adapters/node-api/file-system.ts";
+import { assert, it } from "../support/harness.ts";
+import { temporaryFolder } from "../support/system.ts";
+
+const skip = process.getuid?.() !== 0 && "needs root";
+
+it("root gives a new proconsul.flock to the owner of the directory", { skip }, async () => {
+  const directory = temporaryFolder();
+  await chown(directory, 1234, 5678);
+  const onNfs = { ...nodeFileSystem, statfs: async () => ({ type: 0x6969 }) } as unknown as FileSystem;
+  await (await lockDirectory(directory, { clock: createClock(), fileSystem: onNfs, onTakenOver: () => {} })).release();
+  const { uid, gid } = await stat(join(directory, fileLockName));
+  assert.deepEqual([uid, gid], [1234, 5678]);
+});
