@@ -1,12 +1,11 @@
 // Bundles test files into JavaScript that runs on every runtime.
-import { readdirSync } from "node:fs";
-import { join, sep } from "node:path";
-import { root } from "../setup/process.mjs";
+import { join } from "node:path";
+import { filesBelow, root } from "../setup/process.mjs";
 
 /** The files below tests/ whose names end with `suffix`, such as "core/go/text" for ".test.ts". */
 export function filesEndingWith(suffix) {
-  const paths = readdirSync(join(root, "tests"), { recursive: true }).filter((path) => path.endsWith(suffix));
-  return paths.map((path) => path.slice(0, -suffix.length).replaceAll(sep, "/")).sort();
+  const paths = filesBelow(join(root, "tests")).filter((path) => path.endsWith(suffix));
+  return paths.map((path) => path.slice(0, -suffix.length)).sort();
 }
 
 /**

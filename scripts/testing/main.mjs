@@ -2,10 +2,10 @@
 //
 //   tiers.mjs chooses the jobs ─► bundle.mjs ─► schedule.mjs ─► commands.mjs ─► job.mjs ─► report.mjs
 import { rmSync, watch } from "node:fs";
-import { join, sep } from "node:path";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { installPackages } from "../setup/packages.mjs";
-import { root, thisRuntime } from "../setup/process.mjs";
+import { portablePath, root, thisRuntime } from "../setup/process.mjs";
 import { runScript } from "../setup/runtimes.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { bundleTests, filesEndingWith, needsProgram } from "./bundle.mjs";
@@ -49,7 +49,7 @@ function parseOptions() {
   };
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
-    const filters = positionals.map((filter) => filter.replaceAll(sep, "/").replace(/^(?:.*\/)?tests\//, ""));
+    const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, ""));
     const tier = values.long ? "long" : values.all ? "all" : "default";
     if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
@@ -103,7 +103,7 @@ async function watchAndRun(choose, options) {
   let wake = () => {};
   for (const folder of ["core", "adapters", "plugins", "tests"])
     watch(folder, { recursive: true }, (_, name) => {
-      edited.add(join(folder, name ?? "").replaceAll(sep, "/"));
+      edited.add(portablePath(join(folder, name ?? "")));
       wake();
     });
   for (;;) {
