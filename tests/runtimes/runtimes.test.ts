@@ -67,7 +67,8 @@ fileWatchContract(
 );
 http2Contract(real);
 httpClientContract(real);
-httpServerContract(real, join(folder, "http.sock"));
+// On Windows, the runtimes have named pipes in the place of Unix sockets.
+httpServerContract(real, process.platform === "win32" ? `\\\\.\\pipe\\${crypto.randomUUID()}` : join(folder, "http.sock"));
 telemetryContract();
 logFollowContract(real);
 compressionContract("node-api", compression);

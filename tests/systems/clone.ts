@@ -28,8 +28,7 @@ export function cloneOnWindows(wine: Wine): string {
 
 /** Fails unless `npm test` has passed, and has skipped fewer than 3 % of the tests. */
 export function assertTestsPassed(system: string, { code, output }: { code: number | null; output: string }): void {
-  console.log(output);
-  assert.equal(code, 0);
+  assert.equal(code, 0, output);
   const [summary, passed, skipped = 0] =
     /^(\d+) passed, 0 failed(?:, (\d+) skipped)?$/m.exec(output) ?? assert.fail("no summary");
   console.log(`MEASURED: npm test ${system}: ${summary}`);
