@@ -72,7 +72,8 @@ export class Wine {
     for (const file of ["system.reg", "user.reg", "userdef.reg"]) copyFileSync(join(template, file), join(this.#prefix, file));
     writeFileSync(join(this.#prefix, ".update-timestamp"), "disable\n");
     mkdirSync(join(this.#prefix, "dosdevices"));
-    symlinkSync(this.drive, join(this.#prefix, "dosdevices/c:"));
+    // scripts/wine explains the second name.
+    for (const name of ["c:", "wineharddiskvolume1"]) symlinkSync(this.drive, join(this.#prefix, "dosdevices", name));
     this.#shareNpmRegistry();
     // Wine's processes leave the process group that the test runner kills.
     process.prependOnceListener("exit", () => this.stop());
