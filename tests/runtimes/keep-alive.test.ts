@@ -9,7 +9,7 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { silent } from "../support/raft-driver.ts";
 
@@ -23,45 +23,46 @@ function timersOf(ports: readonly number[]): string[] {
   return [...readFileSync("/proc/net/tcp", "latin1").matchAll(row)].map(([, timer = ""]) => timer);
 }
 
-// Only Linux shows the timers of a socket.
-if (process.platform === "linux")
-  describe("TCP keep-alive", () => {
-    const clock = createClock();
-    const admission = new ConnectionAdmission(
-      () => undefined,
-      { log() {} },
-      () => new ConnectionBudget(Infinity),
-    );
-    const resourceExhaustion = new ExhaustionRetrier(clock, silent);
-    const streams = createStreams({
-      clock,
-      names: () => assert.fail("all addresses are literal"),
-      admission,
-      resourceExhaustion,
-    });
-    const at = { host: "127.0.0.1", port: 0 };
-    const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
+const reason = "only Linux shows the timers of a socket";
+const others = { win32: reason, darwin: reason };
 
-    it("TCP keep-alive is enabled on both ends of a connection between agents", async () => {
-      const listener = await streams.listen(at, () => {});
-      const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
-      near.abort(new Error("over"));
-      await listener.close();
-    });
-
-    it("TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
-      const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
-      const listener = await createHttpServer(clock, silent, admission).serve({
-        at,
-        fetch: () => new Response("") as never,
-        limits,
-      });
-      assert.ok("port" in listener.local);
-      const { port } = listener.local;
-      const near = await streams.connect(listener.local, { timeout: 60_000 });
-      await waitFor(async () => timersOf([near.local.port, port]), bothAlive);
-      near.abort(new Error("over"));
-      await listener.close(0);
-    });
+describe("TCP keep-alive", () => {
+  const clock = createClock();
+  const admission = new ConnectionAdmission(
+    () => undefined,
+    { log() {} },
+    () => new ConnectionBudget(Infinity),
+  );
+  const resourceExhaustion = new ExhaustionRetrier(clock, silent);
+  const streams = createStreams({
+    clock,
+    names: () => assert.fail("all addresses are literal"),
+    admission,
+    resourceExhaustion,
   });
+  const at = { host: "127.0.0.1", port: 0 };
+  const bothAlive = (timers: readonly string[]): boolean => timers.join() === [keepAliveTimer, keepAliveTimer].join();
+
+  itExceptOn(others, "TCP keep-alive is enabled on both ends of a connection between agents", async () => {
+    const listener = await streams.listen(at, () => {});
+    const near = await streams.connect(listener.local, { timeout: 60_000 });
+    await waitFor(async () => timersOf([near.local.port, listener.local.port]), bothAlive);
+    near.abort(new Error("over"));
+    await listener.close();
+  });
+
+  itExceptOn(others, "TCP keep-alive is enabled on connections that the HTTP server accepts", async () => {
+    const limits = { headerBytesMax: 1024, connectionsPerClientMax: () => 10 };
+    const listener = await createHttpServer(clock, silent, admission).serve({
+      at,
+      fetch: () => new Response("") as never,
+      limits,
+    });
+    assert.ok("port" in listener.local);
+    const { port } = listener.local;
+    const near = await streams.connect(listener.local, { timeout: 60_000 });
+    await waitFor(async () => timersOf([near.local.port, port]), bothAlive);
+    near.abort(new Error("over"));
+    await listener.close(0);
+  });
+});
