@@ -51,6 +51,12 @@ describe("a fresh clone under Wine, with Node", needsWine, () => {
     assert.match(readFileSync(join(clone, "../playground.html"), "utf8"), /<title>.*Proconsul/);
   });
 
+  for (const runtime of ["node", "bun"])
+    it(`\`npm run executable -- ${runtime}\` in cmd builds a consul.exe that runs an agent`, async () => {
+      await type(`npm run executable -- ${runtime}`);
+      await assertStartsAgent((flags) => start(`.build\\executables\\${runtime}-windows-x64\\consul.exe agent -dev ${flags}`));
+    });
+
   it("`npx consul` in cmd runs a command and an agent from the package that was built there", async () => {
     const app = join(clone, "../app");
     mkdirSync(app);
