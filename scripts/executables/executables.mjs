@@ -1,12 +1,12 @@
 // The program behind scripts/executable. Each runtime has a builder in this folder, which runs on
 // that runtime and gets a target, a scratch folder and the path of the file to write.
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { withLock } from "../setup/lock.mjs";
 import { installPackages } from "../setup/packages.mjs";
-import { root, thisRuntime } from "../setup/process.mjs";
+import { filesBelow, root, thisRuntime } from "../setup/process.mjs";
 import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { buildWithBun } from "./bun.mjs";
@@ -42,7 +42,7 @@ function wanted({ values, positionals }) {
 
 function isCurrent(file) {
   const changed = (path) => statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
-  const scripts = readdirSync("scripts/executables").map((name) => join("scripts/executables", name));
+  const scripts = filesBelow("scripts/executables").map((name) => join("scripts/executables", name));
   return ["dist/.built", process.execPath, ...scripts].every((source) => changed(source) < changed(file));
 }
 

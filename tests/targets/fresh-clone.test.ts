@@ -16,6 +16,9 @@ import { assert, describe, it } from "../support/harness.ts";
 import { plantIn } from "../support/planted-folder.ts";
 import { findProgram, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
+// npm has set these, which would tell Bun that the machine has Node.
+for (const name of ["NODE", "npm_node_execpath"]) delete process.env[name];
+
 /** Copies the files of the clone that git does not ignore. */
 function freshClone(): string {
   const clone = temporaryFolder();
