@@ -1,11 +1,9 @@
 /** Runs the shutdown at a request to stop, while a client has a registration, server or lock. */
 import { type Lifecycle, shutDown } from "./shutdown.ts";
-import { countOwnListeners, listenTo, terminationEvents } from "../shared/stop-events.ts";
+import { countOwnListeners, duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
 
 /** Those that a shell reports. Raising the signal again instead would not end PID 1. */
 const exitCodes = { SIGINT: 130, SIGTERM: 143 } as const;
-/** Signals this close together count as one: npm forwards a signal that its group also got. */
-const duplicateWindow = 250;
 
 /** Signals belong to the process, so all clients share these. */
 const lifecycles = new Set<Lifecycle>();

@@ -28,6 +28,7 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { LogFile } from "../shared/log-file.ts";
+import { duplicateWindow } from "../shared/stop-events.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
@@ -191,7 +192,7 @@ async function untilForced(
   stop: () => Promise<number>,
 ): Promise<number | undefined> {
   const forced = async (): Promise<never> => {
-    const signal = await nextSignal(host);
+    const signal = await nextSignal({ host, clock });
     await new Promise<void>((resolve) => clock.after(forcedStopMax, resolve));
     throw new Error(`Caught another signal (${nameOf(signal)}) while waiting for the disk`);
   };
@@ -207,9 +208,11 @@ type Outcome = { readonly kind: "ended"; readonly code: number } | { readonly ki
 /** The signal's name in Go. */
 const nameOf = (signal: EndSignal): string => (signal === "SIGINT" ? "interrupt" : "terminated");
 
-function nextSignal(host: Host): Promise<EndSignal> {
+function nextSignal({ host, clock }: Pick<RunAgentOptions["runtime"], "host" | "clock">): Promise<EndSignal> {
+  const earliest = clock.monotonic() + duplicateWindow;
   return new Promise((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) host.onSignal(signal, () => resolve(signal));
+    for (const signal of ["SIGINT", "SIGTERM"] as const)
+      host.onSignal(signal, () => clock.monotonic() >= earliest && resolve(signal));
   });
 }
 
@@ -225,7 +228,7 @@ async function leave(agent: Agent, outcome: Outcome, { runtime }: RunAgentOption
   }
   log.log("info", "Gracefully shutting down agent...");
   let over = false;
-  const interrupted = nextSignal(runtime.host).then((signal) => {
+  const interrupted = nextSignal(runtime).then((signal) => {
     if (!over) log.log("info", "Caught second signal, Exiting", { signal: nameOf(signal) });
   });
   const timedOut = new Promise<void>((resolve) => {

@@ -9,6 +9,12 @@ export const terminationEvents = (): readonly string[] => [
   ...(process.connected ? ["message"] : []),
 ];
 
+/**
+ * Signals within this many milliseconds are one request. A terminal, PM2 and systemd signal a
+ * program together with its parent, and a parent such as npm or our launcher passes its signal on.
+ */
+export const duplicateWindow = 250;
+
 /** A program can have several copies of this package, which know each other's listeners by this. */
 const ownListener = Symbol.for("proconsul.signalListener");
 

@@ -36,10 +36,12 @@ async function hangingAgent(soonerBy: number) {
     if (line.includes("Requesting shutdown")) stop();
   };
   runtime.logger.addSink(take, { level: "info", json: false });
+  let sentAt: number | undefined;
   // The limit is ten seconds. Nothing else that this test needs waits that long, so only this delay
   // is shortened.
   const clock: Clock = {
     ...runtime.clock,
+    monotonic: () => sentAt ?? runtime.clock.monotonic(),
     after: (delay, fire) => runtime.clock.after(delay > 9000 && delay <= 10_000 ? delay / soonerBy : delay, fire),
   };
   const host = {
@@ -67,8 +69,11 @@ async function hangingAgent(soonerBy: number) {
     stopping,
     ended,
     output: () => output,
-    send(signal: EndSignal): void {
+    now: () => clock.monotonic(),
+    send(signal: EndSignal, at?: number): void {
+      sentAt = at;
       for (const receiver of [...receivers]) if (receiver.signal === signal) receiver.receive();
+      sentAt = undefined;
     },
   };
 }
@@ -81,11 +86,13 @@ describe("the process of an agent whose disk hangs", () => {
     assert.match(agent.output(), /Exiting without a complete shutdown: .*Abandoned pending file .* has not responded for 10 s/);
   });
 
-  it("agent shutdown with a hanging disk exits immediately on a second signal", async () => {
+  it("agent shutdown with a hanging disk exits immediately on a second signal, but not on a duplicate of the first", async () => {
     const agent = await hangingAgent(1);
+    const first = agent.now();
     agent.send("SIGINT");
     await agent.stopping;
-    agent.send("SIGINT");
+    agent.send("SIGTERM", first + 200);
+    agent.send("SIGINT", agent.now() + 250);
     assert.equal(await agent.ended, "SIGINT");
     assert.match(agent.output(), /Caught another signal \(interrupt\) while waiting for the disk/);
   });

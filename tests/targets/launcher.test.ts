@@ -101,6 +101,12 @@ describe("an agent that the npm launcher has started as a child, as on Windows a
     await logged("shutdown complete");
   });
 
+  it("the launcher survives the signals that its agent ignores", async () => {
+    const { parent, closed } = await start();
+    for (const signal of ["SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGINT"] as const) parent.kill(signal);
+    assert.deepEqual(await closed, [0, null]);
+  });
+
   it("Ctrl-C reaches the launcher's agent once, so that it leaves in order", async () => {
     const { parent, closed } = await start();
     process.kill(-(parent.pid as number), "SIGINT");
@@ -113,6 +119,13 @@ describe("an agent that the npm launcher has started as a child, as on Windows a
       parent.kill("SIGKILL");
       assert.deepEqual(await closed, [null, "SIGKILL"]);
     });
+});
+
+it("an agent of the npm launcher reads its configuration from an inherited descriptor", async () => {
+  const file = join(temporaryFolder(), "agent.hcl");
+  writeFileSync(file, "unknown_key = 1");
+  const { stderr } = await run("sh", ["-c", '"$0" agent -config-format=hcl -config-file=/dev/fd/3 3<"$1"', consul, file]);
+  assert.match(stderr, /unknown_key/);
 });
 
 it("an agent on Node keeps the process ID of scripts/consul, and has its flags", async () => {

@@ -10,10 +10,12 @@ const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "n
 const args = process.argv.slice(2);
 // The bundler must not follow these imports, which name other files of the build.
 const load = (file: string) => import(file);
+// A second start would lose inherited descriptors, such as that of -config-file <(...).
+const namesDescriptor = args.some((word) => /\/(?:dev|proc\/self)\/fd\//.test(word));
 
 exitWithParent();
 // Flags are either those of the second start, or the user's own choice, such as --inspect.
-if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args))
+if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args) && !namesDescriptor)
   void load("./node-flags.mjs").then(({ nodeFlags }) =>
     replaceProcess([process.execPath, ...nodeFlags(args), __filename, ...args]),
   );

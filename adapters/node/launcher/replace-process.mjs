@@ -1,6 +1,8 @@
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
 const isWindows = process.platform === "win32";
 const signals = ["SIGINT", "SIGHUP", ...(isWindows ? ["SIGBREAK"] : ["SIGTERM", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGWINCH"])];
+// An agent ignores these, so they must not end its parent either.
+if (!isWindows) signals.push("SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", ...(process.platform === "linux" ? ["SIGPWR"] : []));
 
 export async function replaceProcess([program, ...args]) {
   const hasManager = process.send !== undefined;
