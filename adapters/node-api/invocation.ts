@@ -20,6 +20,9 @@ export interface Invocation {
   readonly isMissing?: boolean;
 }
 
+const needsInterpreter =
+  "the program is not an .exe, .com, .bat or .cmd file. Name its interpreter, as in: powershell -File a.ps1";
+
 /** On Windows, throws if the program is missing, or an argument cannot be passed safely. */
 export function invocationOf(command: CommandLine, added: Environment): Invocation {
   const name = programOf(command);
@@ -29,11 +32,17 @@ export function invocationOf(command: CommandLine, added: Environment): Invocati
   const env = { ...Object.fromEntries(inherited), ...added };
   const file = findProgram(name, env);
   if (file === undefined) throw Object.assign(new Error("not found"), { code: "ENOENT" });
-  if ("line" in command && /\\cmd\.exe$/i.test(file))
-    return { ...byCmd(command.line, env), isMissing: isMissing(command.line, env) };
+  // cmd does not understand the \" that other programs get, so ["cmd", "/c", line] is a line, too.
+  const [flag = "", line = ""] = args;
+  const isLine = "line" in command || (args.length === 2 && /^\/c$/i.test(flag) && line.includes('"'));
+  if (isLine && /\\cmd\.exe$/i.test(file)) {
+    // cmd would open the script in an editor, which exits with 0.
+    if (/\.ps1$/i.test(firstWordOf(line) ?? "")) throw new Error(needsInterpreter);
+    return { ...byCmd(line, env), isMissing: isMissing(firstWordOf(line), env) };
+  }
   if (/\.(?:bat|cmd)$/i.test(file)) return byCmd([file, ...args].map(quoteForBatch).join(" "), env);
   if (/\.(?:com|exe)$/i.test(file)) return { argv: [file, ...args], env };
-  throw new Error("not an .exe, .com, .bat or .cmd file. Name its interpreter first, as in: powershell -File check.ps1");
+  throw new Error(needsInterpreter);
 }
 
 /** The program or the shell. On Windows, $SHELL can be a path that only Git Bash understands. */
@@ -50,11 +59,14 @@ function byCmd(line: string, env: Environment): Invocation {
   return { argv: [windowsProgram("cmd"), "/d", "/e:on", "/v:off", "/s", "/c", `"${line}"`], env, windowsVerbatimArguments: true };
 }
 
-/** cmd expands %NAME% even in quotes, and a quote ends them once the batch file writes "%~1". */
+/**
+ * A doubled quote keeps the rest of the word quoted. cmd expands %NAME% even in quotes, which the
+ * empty substring %cd:~,% after each % prevents. Rust's standard library has the same rules.
+ */
 function quoteForBatch(word: string): string {
-  if (/["%]/.test(word))
-    throw new Error('a batch file cannot safely get % or " in its path or arguments. Use a variable or a file');
-  return /^[\w.:\\/+-]+$/.test(word) ? word : `"${word.replace(/\\+$/, "$&$&")}"`;
+  if (/^[\w.:\\/+-]+$/.test(word)) return word;
+  const escaped = word.replace(/\\*"|\\+$/g, (found) => found.replace(/./g, "$&$&"));
+  return `"${escaped.replaceAll("%", "%%cd:~,%")}"`;
 }
 
 /** Unlike Windows itself, this looks in the current folder only if the name is a path. */
@@ -69,10 +81,15 @@ function findProgram(name: string, env: Environment): string | undefined {
 }
 
 const cmdBuiltIn =
-  /^(?:assoc|break|call|cd|chdir|cls|color|copy|date|del|dir|echo|endlocal|erase|exit|for|ftype|goto|if|md|mkdir|mklink|move|path|pause|popd|prompt|pushd|rd|rem|ren|rename|rmdir|set|setlocal|shift|start|time|title|type|ver|verify|vol|\w:)$/i;
+  /^(?:assoc|break|call|cd|chdir|cls|color|copy|date|del|dir|echo|endlocal|erase|exit|for|ftype|goto|if|md|mkdir|mklink|move|path|pause|popd|prompt|pushd|rd|rem|ren|rename|rmdir|set|setlocal|shift|start|time|title|type|ver|verify|vol|\w:|echo[.:].*|cd[.\\].*)$/i;
 
-function isMissing(line: string, env: Environment): boolean {
-  const name = /^\s*("[^"%]+"|[\w.:\\/-]+)(?:\s|$)/.exec(line)?.[1]?.replaceAll('"', "");
+/** Undefined if cmd would expand it. For cmd, the / of ./job.cmd ends the word. */
+export function firstWordOf(line: string): string | undefined {
+  const word = /^[\s@(]*("[^"%]+"|\w:[^\s"%^&|<>(),;=]*|[^\s"%^&|<>(),;=/]+)(?:[\s&|<>),;=/]|$)/.exec(line)?.[1];
+  return word?.replaceAll('"', "");
+}
+
+function isMissing(name: string | undefined, env: Environment): boolean {
   return name !== undefined && !cmdBuiltIn.test(name) && !findProgram(name, env) && !findProgram(`.\\${name}`, env);
 }
 

@@ -135,13 +135,15 @@ export function processesContract(subject: Subject<"processes">): void {
     claim(subject, "Processes.run finds a script in PATH, and passes each argument unchanged or refuses it", async () => {
       const env = { PATH: folderWithProgram() + delimiter + process.env["PATH"] };
       const args = ["a b", "", "&echo x", "a|b", "^", "(<>)", "!PATH!", "a=b;c,d", "C:\\a b\\"];
+      args.push('"&echo x', "%PATH%", "http://a/b%20c%20d", '{"a":"b \\" c"}');
       const result = await run(["print-args", ...args], { env });
       assert.deepEqual([said(result), result.kind === "exited" && result.code], [JSON.stringify(args), 2]);
-      for (const unsafe of ['"&echo x', "%PATH%", "a\nb"]) {
-        const output = said(await run(["print-args", unsafe], { env }));
-        if (isWindows) assert.match(output, /cannot safely|line break/);
-        else assert.equal(output, JSON.stringify([unsafe]));
-      }
+      assert.match(said(await run(["print-args", "a\nb"], { env })), isWindows ? /line break/ : /^\["a\\nb"\]$/);
+    });
+
+    claim(subject, "Processes.run keeps the quotes of a line for a shell that the command names itself", async () => {
+      const line = `${scriptLine("out(process.argv[2]);")} "a  b"`;
+      assert.equal(said(await run(isWindows ? ["cmd", "/C", line] : ["sh", "-c", line])), "a  b");
     });
 
     claim(subject, "Processes.run finds a program of the current folder only by its path", async () => {
@@ -201,7 +203,11 @@ export function processesContract(subject: Subject<"processes">): void {
       const file = join(temporaryFolder(), "check.ps1");
       writeFileSync(file, "");
       const message = said(await run([file]));
-      assert.ok(message.startsWith(`fork/exec ${file}: ${isWindows ? "not an .exe" : "permission denied"}`), message);
+      assert.ok(
+        message.startsWith(`fork/exec ${file}: ${isWindows ? "the program is not an .exe" : "permission denied"}`),
+        message,
+      );
+      assert.match(said(await run({ line: `"${file}" a`, shell: "system" })), isWindows ? /Name its interpreter/ : /denied/);
     });
 
     itExceptOn(noSignals, "Processes.start streams stdout and stderr, delivers a signal and reports the exit code", async () => {

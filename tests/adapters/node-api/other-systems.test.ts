@@ -1,7 +1,14 @@
 /** The adapters read the outputs and errors of Windows and macOS. */
 import { socketErrorText } from "../../../adapters/node-api/go-errors.ts";
 import { findDefaultRoute } from "../../../adapters/node-api/interfaces.ts";
+import { firstWordOf } from "../../../adapters/node-api/invocation.ts";
 import { assert, it } from "../../support/harness.ts";
+
+it("firstWordOf returns the name that cmd looks up", () => {
+  for (const line of ["jöb~1", "@jöb~1 a", "jöb~1>log", "(jöb~1)&&b", "jöb~1/b", '"jöb~1" a'])
+    assert.equal(firstWordOf(line), "jöb~1", line);
+  assert.deepEqual(["./job.cmd", "C:/a/job b", "a%B%", "a^ b"].map(firstWordOf), [".", "C:/a/job", undefined, undefined]);
+});
 
 it("findDefaultRoute takes the active route with the lowest metric from a German Windows", () => {
   const table = [
