@@ -94,6 +94,10 @@ try {
     // Chunks import one another for their effects, such as the polyfill of Reflect.metadata.
     sideEffects: true,
     bin: { consul: launcher },
+    // Windows ends a tree of processes through native calls. Other systems skip these packages.
+    optionalDependencies: Object.fromEntries(
+      ["x64", "arm64"].map((processor) => [`@koromix/koffi-win32-${processor}`, optionalDependencies.koffi]),
+    ),
     peerDependencies,
     peerDependenciesMeta: Object.fromEntries(Object.keys(peerDependencies).map((name) => [name, { optional: true }])),
     // TypeScript's `moduleResolution: node10` reads these three instead of `exports`.

@@ -95,6 +95,12 @@ function koffi(): Koffi {
 
 function installedKoffi(): Koffi {
   try {
+    // The npm package depends on these builds, so that only Windows has to download native code.
+    if (process.platform === "win32") return createRequire(import.meta.url)(`@koromix/koffi-win32-${process.arch}`);
+  } catch {
+    // A clone depends on koffi itself, whose own dependencies a package manager may hide.
+  }
+  try {
     return createRequire(import.meta.url)("koffi");
   } catch (cause) {
     throw new Error(`the library koffi is needed for that (npm install koffi): ${messageOf(cause)}`, { cause });

@@ -44,7 +44,7 @@ describe("the npm package", () => {
     mkdirSync(folder);
     const file = execFileSync(join(root, "scripts/package"), [folder], { encoding: "utf8" }).trim();
     writeFileSync(join(app, "package.json"), JSON.stringify({ name: "app", type: "module" }));
-    // The installation works offline because the package has no dependencies.
+    // The installation works offline because the package has only optional dependencies.
     execFileSync("npm", ["install", "--offline", "--no-audit", "--no-fund", file], { cwd: app, stdio: "pipe" });
   });
   after(() => rmSync(app, { recursive: true, force: true }));
@@ -53,6 +53,15 @@ describe("the npm package", () => {
     const { code, stdout } = await start(program, "node_modules/.bin/consul", "version");
     assert.match(stdout, /^Consul v1\.21\.4\nProconsul v/);
     assert.equal(code, 0);
+  });
+
+  it("the npm package depends only on koffi's builds for Windows", () => {
+    const manifest = JSON.parse(readFileSync(join(app, "node_modules/proconsul/package.json"), "utf8"));
+    const { koffi } = manifest.peerDependencies;
+    assert.deepEqual(
+      { ...manifest.dependencies, ...manifest.optionalDependencies },
+      { "@koromix/koffi-win32-x64": koffi, "@koromix/koffi-win32-arm64": koffi },
+    );
   });
 
   it("the npm package has keywords, and contains every file that its Markdown documents link to", () => {
