@@ -3,7 +3,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { listenTo, terminationEvents } from "../shared/stop-events.ts";
+import { duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { denoFiles } from "./deno-files.ts";
@@ -81,7 +81,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     },
     stdin,
     notifyServiceManager,
-    onSignal,
+    onSignal: (...args) => onSignal(clock, ...args),
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
       if (stuck && options.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
@@ -125,15 +125,16 @@ function writeAll(clock: Clock, descriptor: 1 | 2, content: Bytes): Error | unde
   return undefined;
 }
 
-const onSignal: Host["onSignal"] = (signal, receive, cancel) => {
+function onSignal(clock: Clock, ...[signal, receive, cancel]: Parameters<Host["onSignal"]>): void {
   if (cancel?.aborted === true) return;
   // Windows has no SIGUSR1, and its SIGHUP asks for no reload.
   if (process.platform === "win32" && (signal === "SIGHUP" || signal === "SIGUSR1")) return;
   for (const event of signal === "SIGTERM" ? terminationEvents() : [signal]) {
-    const stopListening = listenTo(event, () => receive());
-    cancel?.addEventListener("abort", stopListening);
+    const stopListening = listenTo(event, () => cancel?.aborted || receive());
+    // Without a listener, a duplicate of the signal would end the process during its shutdown.
+    cancel?.addEventListener("abort", () => clock.after(duplicateWindow, stopListening));
   }
-};
+}
 
 const endBy: Host["endBy"] = (signal) => {
   process.removeAllListeners(signal);

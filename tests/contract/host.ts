@@ -104,7 +104,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.equal((await rejection(host.removeFile(path("nope")))).message, `remove ${path("nope")}: no such file or directory`);
     });
 
-    claim(subject, "Host.onSignal calls its listener until it is cancelled", async () => {
+    claim(subject, "Host.onSignal calls its listener until it is cancelled, and a duplicate then ends nothing", async () => {
       // On Windows, no process can signal itself and live.
       const signal = host.platform === "win32" ? "SIGTERM" : "SIGHUP";
       const raise = () => (signal === "SIGTERM" ? process.emit("SIGBREAK", "SIGBREAK") : process.kill(process.pid, signal));
@@ -124,6 +124,7 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       raise();
       await received.promise;
       controller.abort();
+      raise();
       const again = deferred<void>();
       host.onSignal(signal, () => again.resolve());
       raise();
