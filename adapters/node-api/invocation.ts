@@ -32,13 +32,11 @@ export function invocationOf(command: CommandLine, added: Environment): Invocati
   const env = { ...Object.fromEntries(inherited), ...added };
   const file = findProgram(name, env);
   if (file === undefined) throw Object.assign(new Error("not found"), { code: "ENOENT" });
-  // cmd does not understand the \" that other programs get, so ["cmd", "/c", line] is a line, too.
-  const [flag = "", line = ""] = args;
-  const isLine = "line" in command || (args.length === 2 && /^\/c$/i.test(flag) && line.includes('"'));
-  if (isLine && /\\cmd\.exe$/i.test(file)) {
-    // cmd would open the script in an editor, which exits with 0.
-    if (/\.ps1$/i.test(firstWordOf(line) ?? "")) throw new Error(needsInterpreter);
-    return { ...byCmd(line, env), isMissing: isMissing(firstWordOf(line), env) };
+  const line = /\\cmd\.exe$/i.test(file) && ("line" in command ? command.line : lineOf(args, env));
+  if (line !== false) {
+    const targets = (line.match(/(?:"[^"]*"|\^.|>&|[^&|])+/g) ?? []).map((part) => targetOf(firstWordOf(part), env));
+    if (targets.includes("document")) throw new Error(needsInterpreter);
+    return { ...byCmd(line, env), isMissing: targets[0] === "missing" };
   }
   if (/\.(?:bat|cmd)$/i.test(file)) return byCmd([file, ...args].map(quoteForBatch).join(" "), env);
   if (/\.(?:com|exe)$/i.test(file)) return { argv: [file, ...args], env };
@@ -53,6 +51,15 @@ export function programOf(command: CommandLine): string {
   return (chosen && !chosen.startsWith("/") && findProgram(chosen, process.env)) || windowsProgram("cmd");
 }
 
+/** The line of ["cmd", "/c", ...]. cmd would misread the quotes that other programs get. */
+function lineOf(args: readonly string[], env: Environment): string | false {
+  const [flag = "", first = "", ...rest] = args.slice(args.findIndex((word) => !/^\/[ds]$/i.test(word)));
+  const quote = (word: string): string => (/^$|[\s"]/.test(word) ? inQuotes(word) : word);
+  const path = first.replace(/%([^%]+)%/g, (all, name) => variableIn(env, name) ?? all);
+  const isPath = findProgram(path, env) ?? findProgram(`.\\${path}`, env);
+  return /^\/c$/i.test(flag) && [isPath ? quote(first) : first, ...rest.map(quote)].join(" ");
+}
+
 /** The flags override the registry's settings, and /s takes off only the outer quotes. */
 function byCmd(line: string, env: Environment): Invocation {
   if (/[\r\n]/.test(line)) throw new Error("cmd would drop all after a line break. Pass that text in a file");
@@ -64,14 +71,14 @@ function byCmd(line: string, env: Environment): Invocation {
  * empty substring %cd:~,% after each % prevents. Rust's standard library has the same rules.
  */
 function quoteForBatch(word: string): string {
-  if (/^[\w.:\\/+-]+$/.test(word)) return word;
-  const escaped = word.replace(/\\*"|\\+$/g, (found) => found.replace(/./g, "$&$&"));
-  return `"${escaped.replaceAll("%", "%%cd:~,%")}"`;
+  return /^[\w.:\\/+-]+$/.test(word) ? word : inQuotes(word).replaceAll("%", "%%cd:~,%");
 }
 
+const inQuotes = (word: string): string => `"${word.replace(/\\*"|\\+$/g, (found) => found.replace(/./g, "$&$&"))}"`;
+
 /** Unlike Windows itself, this looks in the current folder only if the name is a path. */
-function findProgram(name: string, env: Environment): string | undefined {
-  const extensions = (variableIn(env, "PATHEXT") || ".com;.exe;.bat;.cmd").match(/\.(?:com|exe|bat|cmd)\b/gi) ?? [];
+function findProgram(name: string, env: Environment, accepted = /\.(?:com|exe|bat|cmd)\b/gi): string | undefined {
+  const extensions = (variableIn(env, "PATHEXT") || ".com;.exe;.bat;.cmd").match(accepted) ?? [];
   const names = extensions.map((extension) => name + extension);
   if (paths().extname(name) !== "") names.unshift(name);
   const searched = (variableIn(env, "PATH") ?? "").replaceAll('"', "").split(";").filter(paths().isAbsolute);
@@ -85,12 +92,15 @@ const cmdBuiltIn =
 
 /** Undefined if cmd would expand it. For cmd, the / of ./job.cmd ends the word. */
 export function firstWordOf(line: string): string | undefined {
-  const word = /^[\s@(]*("[^"%]+"|\w:[^\s"%^&|<>(),;=]*|[^\s"%^&|<>(),;=/]+)(?:[\s&|<>),;=/]|$)/.exec(line)?.[1];
+  const word = /^[\s@(]*(?:call\s+)?("[^"%]+"|\w:[^\s"%^&|<>(),;=]*|[^\s"%^&|<>(),;=/]+)(?:[\s&|<>),;=/]|$)/i.exec(line)?.[1];
   return word?.replaceAll('"', "");
 }
 
-function isMissing(name: string | undefined, env: Environment): boolean {
-  return name !== undefined && !cmdBuiltIn.test(name) && !findProgram(name, env) && !findProgram(`.\\${name}`, env);
+/** cmd opens a document by its file association, often in an editor, and then exits with 0. */
+function targetOf(name: string | undefined, env: Environment): "command" | "document" | "missing" {
+  if (name === undefined || cmdBuiltIn.test(name)) return "command";
+  const file = findProgram(`.\\${name}`, env, /\.\w+/g) ?? findProgram(name, env, /\.\w+/g);
+  return /\.(?!(?:com|exe|bat|cmd)$)[a-z]\w*$/i.test(file ?? name) ? "document" : file ? "command" : "missing";
 }
 
 /** Windows ignores the case of these names. */

@@ -23,13 +23,13 @@ async function observedProgram() {
   return { source, started, ended };
 }
 
-/** Returns a folder with the shell script or batch file `print-args`. */
-function folderWithProgram(): string {
+/** Returns a folder with the shell script or batch file `name`, which prints its arguments. */
+function folderWithProgram(name = "print-args"): string {
   const folder = temporaryFolder();
   const line = scriptLine("out(JSON.stringify(process.argv.slice(2))); process.exitCode = 2;");
   // As npm does, this writes both.
-  writeFileSync(join(folder, "print-args"), `#!/bin/sh\n${line} "$@"`, { mode: 0o755 });
-  writeFileSync(join(folder, "print-args.cmd"), `@${line} %*\r\n`);
+  writeFileSync(join(folder, name), `#!/bin/sh\n${line} "$@"`, { mode: 0o755 });
+  writeFileSync(join(folder, `${name}.cmd`), `@${line} %*\r\n`);
   return folder;
 }
 
@@ -144,6 +144,22 @@ export function processesContract(subject: Subject<"processes">): void {
     claim(subject, "Processes.run keeps the quotes of a line for a shell that the command names itself", async () => {
       const line = `${scriptLine("out(process.argv[2]);")} "a  b"`;
       assert.equal(said(await run(isWindows ? ["cmd", "/C", line] : ["sh", "-c", line])), "a  b");
+    });
+
+    claim(subject, "Processes.run passes a path and arguments with spaces through a shell that the command names", async () => {
+      const file = join(folderWithProgram("print args"), "print args");
+      const result = await run([...(isWindows ? (["cmd", "/c"] as const) : (["sh"] as const)), file, "c d", "", "e &f"]);
+      assert.equal(said(result), '["c d","","e &f"]');
+    });
+
+    claim(subject, "Processes.run never lets a shell open a file that is no program", async () => {
+      const folder = temporaryFolder();
+      for (const name of ["job.sh", "task.js"]) writeFileSync(join(folder, name), "");
+      const env = { PATH: folder + delimiter + process.env["PATH"], PATHEXT: ".EXE;.JS" };
+      for (const line of ["job.sh", "task", "call job.sh", "echo a 2>&1 && job.sh b"])
+        for (const argv of [{ line, shell: "system" }, isWindows ? ["cmd", "/d", "/c", line] : ["sh", "-c", line]] as const)
+          assert.match(said(await run(argv, { env })), isWindows ? /Name its interpreter/ : /denied|not found/, line);
+      assert.match(said(await run({ line: 'echo "a & job.sh b"', shell: "system" }, { env })), /a & job/);
     });
 
     claim(subject, "Processes.run finds a program of the current folder only by its path", async () => {
