@@ -156,8 +156,9 @@ export function processesContract(subject: Subject<"processes">): void {
       const folder = temporaryFolder();
       for (const name of ["job.sh", "task.js"]) writeFileSync(join(folder, name), "");
       const env = { PATH: folder + delimiter + process.env["PATH"], PATHEXT: ".EXE;.JS" };
+      const shell = isWindows ? (["cmd", "/d", "/c"] as const) : (["sh", "-c"] as const);
       for (const line of ["job.sh", "task", "call job.sh", "echo a 2>&1 && job.sh b"])
-        for (const argv of [{ line, shell: "system" }, isWindows ? ["cmd", "/d", "/c", line] : ["sh", "-c", line]] as const)
+        for (const argv of [{ line, shell: "system" }, [...shell, line]] as const)
           assert.match(said(await run(argv, { env })), isWindows ? /Name its interpreter/ : /denied|not found/, line);
       assert.match(said(await run({ line: 'echo "a & job.sh b"', shell: "system" }, { env })), /a & job/);
     });
