@@ -70,9 +70,7 @@ function byCmd(line: string, env: Environment): Invocation {
  * A doubled quote keeps the rest of the word quoted. cmd expands %NAME% even in quotes, which the
  * empty substring %cd:~,% after each % prevents. Rust's standard library has the same rules.
  */
-function quoteForBatch(word: string): string {
-  return /^[\w.:\\/+-]+$/.test(word) ? word : inQuotes(word).replaceAll("%", "%%cd:~,%");
-}
+const quoteForBatch = (word: string): string => (/^[\w.:\\/+-]+$/.test(word) ? word : inQuotes(word).replaceAll("%", "%%cd:~,%"));
 
 const inQuotes = (word: string): string => `"${word.replace(/\\*"|\\+$/g, (found) => found.replace(/./g, "$&$&"))}"`;
 

@@ -113,7 +113,9 @@ export class WalRaftStore implements RaftStore {
     const plan = (): readonly StoreStep[] => joined(this.#log.append({ compactTo: index, entries: [] }));
     await this.#do(`write the log in ${path}`, plan, onProgress);
     onProgress?.();
-    await this.#do(`delete old segments of the log in ${path}`, () => this.#log.removeUpTo(index), onProgress);
+    const removal = this.#do(`delete old segments of the log in ${path}`, () => this.#log.removeUpTo(index), onProgress);
+    // A segment that another program has open only takes space. The next compaction tries again.
+    await removal.catch((error) => (error.cause?.code === "EBUSY" ? undefined : Promise.reject(error)));
   }
 
   noteCommitted(index: LogIndex): void {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { NodeDirectory } from "../../adapters/node-api/directory.ts";
-import type { FileSystem } from "../../adapters/node-api/file-system.ts";
+import { type FileSystem, nodeFileSystem } from "../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../adapters/node-api/files.ts";
 import { openStorage } from "../../adapters/node-api/storage.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
@@ -21,6 +21,7 @@ import { collect, entry, stream } from "../contract/storage.ts";
 import { type Fault, FaultyFileSystem, faults, wellFileSystem } from "../support/faulty-file-system.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
+import { temporaryFolder } from "../support/system.ts";
 
 const clock = createClock();
 const crypto = createCrypto();
@@ -97,6 +98,29 @@ const writes: readonly RaftWrite[] = [
 ];
 
 describe("the WAL under injected disk faults", () => {
+  it("the WAL stays writable while another program has an old segment open, and deletes it later", async () => {
+    const directory = temporaryFolder();
+    const held = "0000000000000001.wal";
+    let isHeld = true;
+    const busy = Object.assign(new Error("busy"), { code: "EBUSY" });
+    const store = openLog(directory, {
+      ...nodeFileSystem,
+      unlink: (path) => (isHeld && String(path).endsWith(held) ? Promise.reject(busy) : nodeFileSystem.unlink(path)),
+    });
+    await store.load();
+    for (const write of writes) await store.write(write);
+    for (const index of [4, 5]) {
+      await store.write({ entries: [entry(index, 2)] });
+      await store.compact(3);
+      assert.equal((await readdir(join(directory, "wal"))).includes(held), isHeld);
+      isHeld = false;
+    }
+    await store.close();
+    const again = openLog(directory, wellFileSystem());
+    assert.deepEqual((await loaded(again)).indexes, [4, 5]);
+    await again.close();
+  });
+
   for (const fault of faults)
     it(`the WAL keeps acknowledged writes and recovers after disk fault "${fault}" at any call`, () =>
       atEveryCall(fault, async (disk, directory, where) => {
