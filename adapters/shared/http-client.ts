@@ -183,10 +183,9 @@ function requestHead(request: HttpClientRequest, route: DialRoute): string {
   for (const [name, value] of given) {
     if (!/^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/.test(name))
       throw new AgentError("bad-request", { message: `net/http: invalid header field name ${JSON.stringify(name)}` });
+    // The message leaves out the value, which may be a token.
     if (/[\x00-\x08\x0a-\x1f\x7f]/.test(value))
-      throw new AgentError("bad-request", {
-        message: `net/http: invalid header field value ${JSON.stringify(value)} for key ${name}`,
-      });
+      throw new AgentError("bad-request", { message: `net/http: invalid header field value for "${name}"` });
     if (/^(content-length|transfer-encoding|connection)$/i.test(name)) continue;
     head += `${name}: ${value}\r\n`;
   }

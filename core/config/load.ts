@@ -14,7 +14,7 @@
  * tests/cases/config test all this; their expected results were recorded from Consul itself.
  */
 import type { Host } from "../ports/host.ts";
-import { type Bytes, strictText, text } from "../types/bytes.ts";
+import { type Bytes, fileText, strictText, text } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { buildConfig } from "./build.ts";
 import type { AgentConfig } from "./config.ts";
@@ -303,7 +303,7 @@ function parseSource(source: Source): HclObject {
 function decodeUtf8(content: Bytes, format: "hcl" | "json"): string {
   const strict = strictText(content)?.replace(/^\ufeff/, "");
   if (strict !== undefined) return strict;
-  const lenient = text(content);
+  const lenient = fileText(content);
   if (format === "json") return lenient;
   const before = lenient.slice(0, lenient.indexOf("\ufffd")).split("\n");
   throw refuse(`At ${before.length}:${(before[before.length - 1] as string).length + 1}: illegal UTF-8 encoding`);

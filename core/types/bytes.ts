@@ -1,4 +1,5 @@
 /** Bytes, and the operations on them that are needed everywhere. */
+import { AgentError } from "./errors.ts";
 
 /** Binary data. It may be a view of a larger buffer, so do not change bytes that you were given. */
 export type Bytes = Uint8Array;
@@ -22,6 +23,13 @@ export function utf8(text: string): Bytes {
 /** Decodes UTF-8. Invalid sequences become U+FFFD, and a leading byte order mark is dropped. */
 export function text(bytes: Bytes): string {
   return decoder.decode(bytes);
+}
+
+/** Like {@link text}, for a user's file. Throws on UTF-16, which `>` of PowerShell 5.1 writes. */
+export function fileText(bytes: Bytes): string {
+  if ((bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff))
+    throw new AgentError("config-invalid", { message: "the file is encoded as UTF-16; save it as UTF-8" });
+  return text(bytes);
 }
 
 /** Like {@link text}, for a field of a message: a name with a byte order mark is another name. */

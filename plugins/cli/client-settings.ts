@@ -4,7 +4,7 @@
  */
 import { splitCertificates } from "../../core/codec/pem.ts";
 import type { TlsOptions } from "../../core/ports/streams.ts";
-import { text, toBase64, utf8 } from "../../core/types/bytes.ts";
+import { fileText, toBase64, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { printError, CommandError } from "./command.ts";
 import type { CliContext } from "./context.ts";
@@ -163,7 +163,7 @@ async function readPair(
 
 async function readText(context: CliContext, path: string, fail: (reason: string) => never): Promise<string> {
   try {
-    return text(await context.host.readFile(path));
+    return fileText(await context.host.readFile(path));
   } catch (error) {
     return fail(messageOf(error));
   }

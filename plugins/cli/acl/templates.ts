@@ -1,5 +1,5 @@
 /** Reads templated policies from flags, or from a file. */
-import { text } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -51,7 +51,7 @@ export function variablesOf(given: Fields): Fields | null {
 }
 
 async function readTemplates(context: CliContext, path: string): Promise<readonly Fields[]> {
-  const source = text(await context.host.readFile(path));
+  const source = fileText(await context.host.readFile(path));
   const { parseHcl } = await import("../../../core/hcl/hcl.ts");
   const blocks = (value: ExactJson) => (Array.isArray(value) ? recordListOf(value) : [fieldsOf(value)]);
   const found = Object.entries<ExactJson>(source.trimStart().startsWith("{") ? JSON.parse(source) : parseHcl(source))

@@ -1,7 +1,7 @@
 /** `consul acl auth-method`: systems whose credentials can be exchanged for a token. */
 import { formatDuration } from "../../../core/go/duration.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/types/bytes.ts";
 import { isObject, withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { authMethodDescriptor } from "../acl/kinds.ts";
@@ -49,7 +49,7 @@ const methodFlags = {
 
 /** -config replaces the settings in `kept`, and the flags for Kubernetes change single ones. */
 async function fields({ context, flags }: AclCall<typeof methodFlags>, kept: Fields): Promise<Fields> {
-  const read = async (argument: string) => text(await readDataArgument(context, argument));
+  const read = async (argument: string) => fileText(await readDataArgument(context, argument));
   const config =
     flags.config === "" ? kept : await orFail("Error parsing JSON configuration", read(flags.config).then(parseExactJson));
   if (!isObject(config)) throw new CommandError("Error parsing JSON configuration: -config must be an object");

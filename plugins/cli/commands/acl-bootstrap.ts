@@ -1,5 +1,5 @@
 /** `consul acl bootstrap`: makes the first management token. */
-import { text } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/types/bytes.ts";
 import { tokenDescriptor } from "../acl/kinds.ts";
 import { createPrinter, printFlags } from "../acl/print.ts";
 import { sendAclRequest } from "../acl/records.ts";
@@ -26,7 +26,7 @@ the leader's data directory, and run it again.`,
     const print = createPrinter(call);
     if (args.length > 1) throw new CommandError(`Too many arguments (expected 0 or 1, got ${args.length})`);
     const [file] = args;
-    const secret = file && text(await readDataArgument(context, file === "-" ? file : `@${file}`)).trim();
+    const secret = file && fileText(await readDataArgument(context, file === "-" ? file : `@${file}`)).trim();
     if (secret === "") throw new CommandError("The file for the secret is empty. Leave it out to get a random secret.");
     const sent = sendAclRequest(await openApi(call), "PUT", "bootstrap", secret === undefined ? {} : { BootstrapSecret: secret });
     // ID repeats the secret for clients from before Consul 1.4.

@@ -1,5 +1,5 @@
 /** `consul acl policy`: named sets of rules. */
-import { text } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/types/bytes.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { policyDescriptor } from "../acl/kinds.ts";
 import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
@@ -29,7 +29,7 @@ const flags = {
 };
 
 async function fields({ context, flags: given }: AclCall<typeof flags>): Promise<Fields> {
-  const Rules = text(await readDataArgument(context, given.rules));
+  const Rules = fileText(await readDataArgument(context, given.rules));
   return { Name: given.name, Description: given.description, Rules, Datacenters: given["valid-datacenter"] };
 }
 
@@ -56,7 +56,7 @@ export const commands = {
       const { rules, "from-token": from, "token-secret": isSecret } = call.flags;
       if (from === "") return fields(call);
       if (rules !== "") throw new CommandError("Cannot specify both -rules and -from-token");
-      const legacy = await legacyRulesOf(call.api, text(await readDataArgument(call.context, from)), isSecret);
+      const legacy = await legacyRulesOf(call.api, fileText(await readDataArgument(call.context, from)), isSecret);
       return { ...(await fields(call)), Rules: translateLegacyRules(legacy) };
     },
   ),

@@ -1,6 +1,6 @@
 /** `consul acl set-agent-token`: gives the agent a token for its own work. */
 import { goQuote } from "../../../core/go/text.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { fileText, utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
@@ -31,7 +31,7 @@ or "recovery" (formerly "master") for access to this agent without servers.`,
     if (token === undefined) throw new CommandError("Error! Missing TOKEN argument");
     if (args.length > 2) throw new CommandError(`Error! Too many arguments: expected 2 got ${args.length}`);
     if (!paths.has(type)) throw new CommandError(`Unknown token type\nThe types are: ${[...paths.keys()].join(", ")}`);
-    const body = utf8(JSON.stringify({ Token: text(await readDataArgument(context, token)).trim() }));
+    const body = utf8(JSON.stringify({ Token: fileText(await readDataArgument(context, token)).trim() }));
     const api = await openApi(call);
     await orFail(`Failed to set ACL token ${goQuote(type)}`, api.put(`/v1/agent/token/${paths.get(type)}`, {}, body));
     printLine(context, `ACL token ${goQuote(type)} set successfully`);

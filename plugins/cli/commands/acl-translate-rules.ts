@@ -1,5 +1,5 @@
 /** `consul acl translate-rules`: rules from before Consul 1.4 in today's syntax. */
-import { text } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/types/bytes.ts";
 import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
@@ -26,7 +26,7 @@ export const command = defineCommand({
     if (isAccessor && isSecret) throw new CommandError("Error - cannot specify both -token-secret and -token-accessor");
     if (argument === undefined) throw new CommandError("Error! Missing TRANSLATE argument");
     if (more.length > 0) throw new CommandError(`Error! Too many arguments: expected 1 got ${call.args.length}`);
-    const given = text(await readDataArgument(call.context, argument));
+    const given = fileText(await readDataArgument(call.context, argument));
     printLine(
       call.context,
       translateLegacyRules(isAccessor || isSecret ? await legacyRulesOf(await openApi(call), given, isSecret) : given),

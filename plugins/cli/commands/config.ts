@@ -3,7 +3,7 @@ import { decodeEntry } from "../../../core/connect/entry-decode.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { parseHcl } from "../../../core/hcl/hcl.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { fileText, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject, type JsonObject } from "../../../core/types/json.ts";
 import { openApi, parseJsonBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
@@ -114,7 +114,7 @@ async function readEntry(context: CliContext, file: string): Promise<{ readonly 
   const source = readDataArgument(context, file === "-" ? file : `@${file}`, "Failed to load data:");
   const entry = await orFail(
     "Failed to decode config entry input",
-    source.then((bytes) => decodeEntry(parseHcl(text(bytes)))),
+    source.then((bytes) => decodeEntry(parseHcl(fileText(bytes)))),
   );
   return { entry, path: `${entry.Kind}/${entry.Name}` };
 }

@@ -5,7 +5,7 @@ import { openOperatorApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, fileText, utf8 } from "../../../core/types/bytes.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
 
@@ -51,7 +51,7 @@ Replaces the configuration of the mesh's certificate authority. A change of Priv
 
 /** Leaves unknown fields out, as Consul's command does. */
 async function bodyOf(file: Bytes, isForced: boolean): Promise<Bytes> {
-  const given = parseExactJson(text(file));
+  const given = parseExactJson(fileText(file));
   if (!isObject(given)) throw new Error("expected a JSON object");
   const known = Object.entries(given).filter(([key]) => /^(Provider|Config|State|ForceWithoutCrossSigning)$/i.test(key));
   return utf8(jsonInInsertionOrder({ ...Object.fromEntries(known), ...(isForced && { ForceWithoutCrossSigning: true }) }));

@@ -21,7 +21,7 @@ import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../co
 import { parseJson } from "../../../core/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { fileText, utf8 } from "../../../core/types/bytes.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { switchFlag } from "../flags.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
@@ -115,7 +115,7 @@ async function fromFiles({ context, args }: CreateCall): Promise<readonly ApiInt
   const intentions: ApiIntention[] = [];
   for (const path of args) {
     const content = await (path === "-" ? readDataArgument(context, path) : context.host.readFile(path));
-    intentions.push(intentionFrom(parseJson(text(content), { extent: "first" })));
+    intentions.push(intentionFrom(parseJson(fileText(content), { extent: "first" })));
   }
   return intentions;
 }

@@ -1,5 +1,5 @@
 /** `consul kv import`: writes the pairs that `kv export` has printed into the store. */
-import { type Bytes, fromBase64, text } from "../../../core/types/bytes.ts";
+import { type Bytes, fromBase64, fileText } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
@@ -66,7 +66,7 @@ function below(prefix: string, key: string): string {
 
 function readEntries(data: Bytes): readonly Entry[] {
   try {
-    const decoded = decodeAs(entriesType, parseLiteralJson(text(data)), { unknownFields: "ignore" });
+    const decoded = decodeAs(entriesType, parseLiteralJson(fileText(data)), { unknownFields: "ignore" });
     return ((decoded ?? []) as readonly (DecodedFields | null)[]).map((entry) => {
       if (entry === null) throw new JsonError("json: cannot unmarshal null into Go value of type impexp.Entry");
       const { key = "", flags = 0, value = "" } = entry;

@@ -1,5 +1,5 @@
 /** `consul login`: exchanges the credentials of another system for a token. */
-import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { fileText, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { sendAclRequest } from "../acl/records.ts";
 import { requireFlags } from "../acl/verbs.ts";
 import { Api } from "../api/api.ts";
@@ -30,7 +30,7 @@ rules of the auth method decide the token's permissions. "consul logout" ends th
   async run({ context, flags, given, args }) {
     refuseArguments(args);
     requireFlags(flags, "method", "token-sink-file", "bearer-token-file");
-    const BearerToken = text(await context.host.readFile(flags["bearer-token-file"])).trim();
+    const BearerToken = fileText(await context.host.readFile(flags["bearer-token-file"])).trim();
     if (BearerToken === "") throw new CommandError(`No bearer token found in ${flags["bearer-token-file"]}`);
     // A login needs no token, and CONSUL_HTTP_TOKEN_FILE often names the file that it will write.
     const settings = await clientSettings(context, given, flags, { sendsToken: false });
