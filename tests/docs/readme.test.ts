@@ -61,7 +61,7 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
   it("the site's home page has only listings and commands of the README", () => {
     const text = readFileSync(join(root, "README.md"), "utf8");
     const [commands, ...programs] = listingsOf("scripts/docs/home.md").map(({ code }) => code);
-    for (const line of commands!.trim().split("\n")) assert.ok(text.includes(`\`${line.replace(/ +#.*/, "")}\``), line);
+    for (const line of commands!.trim().split("\n")) assert.ok(text.includes(`\`${line}\``), line);
     assert.deepEqual(programs, [listing("consul.fetch")]);
   });
 
@@ -70,9 +70,13 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     test.after(() => agent.stop());
     const address = `127.0.0.1:${agent.ports.http}`;
     const script = listing("consul kv put").replace("localhost:8500", address).replace("-p 8600", `-p ${agent.ports.dns}`);
+    // The alias is outside the listing, because zsh does not apply it to lines pasted with it.
+    const [alias] = /alias consul=[^`]+/.exec(readFileSync(join(root, "README.md"), "utf8"))!;
+    const clone = join(temporaryFolder(), "my clone (1)");
+    symlinkSync(root, clone);
     // A person types slowly enough for the agent to tell the catalog. The test repeats the steps.
     const { code, stdout, stderr } = await waitFor(
-      () => run("sh", ["-ec", script], { cwd: root, env: { CONSUL_HTTP_ADDR: address } }),
+      () => run("sh", ["-ec", `cd "$0"; ${alias}\n${script}`, clone], { env: { CONSUL_HTTP_ADDR: address } }),
       ({ code, stdout }) => code !== 0 || /^1 1 3000 \S+\.node\.dc1\.consul\.$/m.test(stdout),
     );
     assert.match(stdout, /\nhello\s*one machine at a time\n$/, stderr);
