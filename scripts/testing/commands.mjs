@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { root } from "../setup/process.mjs";
-import { runtimePath } from "../setup/runtimes.mjs";
+import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
@@ -40,16 +40,12 @@ export async function commandOf(job, bundle) {
     // Tests of script checks run the system's own tools, such as sh and cat.
     ...(process.platform === "win32" ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
     NO_COLOR: "1",
-    // These two would write caches into the home folder.
-    BUN_RUNTIME_TRANSPILER_CACHE_PATH: "0",
-    DENO_DIR: join(root, ".toolchain/deno-cache"),
-    DENO_NO_UPDATE_CHECK: "1",
     CONSUL_RUNTIME: job.runtime,
     // The program is built. An edit during the run must not make a test build it again.
     CONSUL_AS_BUILT: "1",
     ...job.env,
   };
-  if (job.gate !== undefined) return { command: [join(root, "scripts/check"), job.gate], env };
+  if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/check.mjs"), job.gate), env };
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
   const command = [await runtimePath(job.runner), ...runners[job.runner].args, bundle];
