@@ -1,7 +1,7 @@
 // The command line and the environment of a job, and the verdict on its result.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { root } from "../setup/process.mjs";
+import { isWindows, root } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 
 /**
@@ -38,7 +38,7 @@ export async function commandOf(job, bundle) {
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !personal.test(name))),
     // Tests of script checks run the system's own tools, such as sh and cat.
-    ...(process.platform === "win32" ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
+    ...(isWindows ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
     NO_COLOR: "1",
     CONSUL_RUNTIME: job.runtime,
     // The program is built. An edit during the run must not make a test build it again.

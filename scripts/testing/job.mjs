@@ -3,14 +3,13 @@ import { spawn, spawnSync } from "node:child_process";
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isWindows } from "../setup/process.mjs";
 
 /** Ends only jobs that hang. No test runner can end a test that blocks its thread. */
 const defaultTimeoutSeconds = 600;
 const longTimeoutSeconds = 3600;
 /** A job gets this long to clean up after SIGTERM. */
 const graceMillis = 5000;
-
-const isWindows = process.platform === "win32";
 
 /** The functions that stop the running jobs. */
 const running = new Set();
