@@ -121,14 +121,18 @@ export function splitChecks({ check, checks = [] }: RegistrationOptions): [(() =
   return typeof check === "object" ? [undefined, [...checks, check]] : [check, checks];
 }
 
-interface Definition {
+export interface Definition {
   readonly name: string;
   readonly id: string;
   readonly address: string | undefined;
+  readonly port: number | undefined;
+  readonly hasChosenId: boolean;
+  /** The TTL checks that the program updates. */
+  readonly manualChecks: readonly CheckOptions[];
   readonly ttl: number;
   readonly check: (() => unknown) | undefined;
-  /** The body of a registration whose TTL check begins with this status. */
-  body(status: string): object;
+  /** The body of a registration whose TTL check begins with this status, and has the marker. */
+  body(status: string, marker: string): object;
 }
 
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
@@ -139,18 +143,29 @@ export function parseRegistration(given: RegistrationOptions): Definition {
   const [check, checks] = splitChecks(options);
   const own = checks.find((each) => each.ttl && !each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notes = [own?.notes, processTag].filter(Boolean).join(" ");
-  const body = (status: string) => ({
+  const notesWith = (marker: string) => [own?.notes, marker].filter(Boolean).join(" ");
+  const body = (status: string, marker: string) => ({
     ...options,
     id,
     // These two belong to the check.
     ttl: undefined,
     deregisterCriticalServiceAfter: undefined,
     weights: { passing: 1, warning: 1, ...options.weights },
-    check: checkBody({ ...own, id: `service:${id}`, notes, status, ttl, deregisterCriticalServiceAfter }),
+    check: checkBody({ ...own, id: `service:${id}`, notes: notesWith(marker), status, ttl, deregisterCriticalServiceAfter }),
     checks: checks.filter((each) => each !== own).map(checkBody),
   });
-  return { name, id, address, ttl: ttl as number, check, body };
+  const manualChecks = checks.filter((each) => each.ttl && each.id);
+  return {
+    name,
+    id,
+    address,
+    port: port as number | undefined,
+    hasChosenId: Boolean(options.id),
+    manualChecks,
+    ttl: ttl as number,
+    check,
+    body,
+  };
 }
 
 function checkBody({ id, ...fields }: CheckOptions): object {

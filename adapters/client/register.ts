@@ -1,7 +1,7 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 import { runDetached } from "./context.ts";
-import { parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
-import type { ConsulError } from "./errors.ts";
+import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
+import { createOwner, findPredecessors, type Listing, type Owner, removeInstance, stopPredecessor } from "./predecessors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { pathTo, type Transport } from "./transport.ts";
 import { pause } from "./waiting.ts";
@@ -27,69 +27,127 @@ export async function register(
   options: RegistrationOptions,
   server?: object,
 ): Promise<Registration> {
-  const { name, id, address, ttl, check, body } = parseRegistration(options);
+  const definition = parseRegistration(options);
+  const { name, id, ttl, check } = definition;
+  const instance = new RegisteredInstance(transport, definition);
   const reporting = new AbortController();
   const { signal } = reporting;
-  const put = (agent: string, path: string, body?: object) =>
-    transport.sendTo(agent, `/v1/agent/${path}`, { method: "PUT", body });
-  async function remove(agent: string): Promise<void> {
-    // A successor may have taken over the ID.
-    const { body: checks } = await transport.sendTo<Record<string, { Notes: string }>>(agent, "/v1/agent/checks", {});
-    if (checks[`service:${id}`]?.Notes.includes(processTag) !== false) await put(agent, pathTo("service/deregister/", id));
-  }
-  let home = "";
-  let registeredToken: string | undefined;
   let leaving: Promise<void> | undefined;
   let inFlight: Promise<unknown> | undefined;
 
-  function announce({ Status }: Health): Promise<void> {
-    const attempt = async (agent: string): Promise<void> => {
-      registeredToken = (await put(agent, "service/register", body(Status))).token;
-      // If the old agent cannot be told, its copy expires.
-      if (home && home !== agent) remove(home).catch(transport.report);
-      home = agent;
-    };
-    return address ? transport.failOver(attempt) : attempt(transport.addresses[0]!);
-  }
   async function keepReporting(): Promise<void> {
     for (;;) {
       await pause(ttl / reportsPerTtl, signal);
       if (signal.aborted) return;
       const health = await healthOf(check);
       if (signal.aborted) return;
-      const again = () => announce(health);
-      // Versions of Consul differ in their answer for an unknown check, so any failure counts.
-      // The agent writes to the catalog with the token of the registration, which may expire.
-      inFlight = put(home, pathTo("check/update/service:", id), health)
-        .then<unknown, void>(({ token }) => token === registeredToken || again(), again)
-        .catch(transport.report);
+      inFlight = instance.report(health).catch(transport.report);
       await inFlight;
     }
   }
-  async function leave(): Promise<void> {
+  async function stopReporting(): Promise<void> {
     reporting.abort();
     // A registration that is under way would bring the instance back.
     await inFlight;
-    if (home)
-      await remove(home).catch((error: ConsulError) => {
-        if (error.status === 404) return;
-        leaving = undefined;
-        throw error;
-      });
+    instance.release();
+  }
+  async function leave(): Promise<void> {
+    await stopReporting();
+    await instance.remove().catch((error: unknown) => {
+      leaving = undefined;
+      throw error;
+    });
   }
   if (lifecycle.closing) return rejectAsClosed(lifecycle);
   lifecycle.isClosed = false;
   const leaveOnce = (): Promise<void> => (leaving ??= leave());
   const untrack = joinShutdown(transport, lifecycle, { name, id, server }, leaveOnce);
   const deregister = () => leaveOnce().then(untrack);
+  // The successor removes the instance, or takes over its ID.
+  const onReplaced = () => (leaving ??= stopReporting()).then(untrack, untrack);
 
   const health = await healthOf(check);
   if (signal.aborted) return rejectAsClosed(lifecycle);
-  const announcing = announce(health);
-  inFlight = announcing.catch(untrack);
-  await announcing;
+  const starting = instance.start(health, onReplaced);
+  inFlight = starting.catch(() => {
+    instance.release();
+    untrack();
+  });
+  await starting;
   void runDetached(keepReporting);
   return { id, deregister, [Symbol.asyncDispose]: deregister };
+}
+
+/** The requests of one registration. Its methods must not overlap. */
+class RegisteredInstance {
+  readonly #transport: Transport;
+  readonly #definition: Definition;
+  #owner: Owner | undefined;
+  /** The agent that has the instance. */
+  #home = "";
+  #registeredToken: string | undefined;
+
+  constructor(transport: Transport, definition: Definition) {
+    this.#transport = transport;
+    this.#definition = definition;
+  }
+
+  /** Registers before it removes predecessors, so that the service is never without an instance. */
+  async start(health: Health, onReplaced: () => Promise<void>): Promise<void> {
+    const transport = this.#transport;
+    const { id, hasChosenId, manualChecks } = this.#definition;
+    const owner = await createOwner(onReplaced);
+    this.#owner = owner;
+    const predecessors = await this.#atAgent(async (agent) => {
+      const found = await findPredecessors(transport, agent, this.#definition, owner);
+      await this.#announce(agent, health);
+      return found;
+    });
+    const replace = async (predecessor: Listing): Promise<void> => {
+      await stopPredecessor(predecessor);
+      if (predecessor.id !== id || predecessor.agent !== this.#home) await removeInstance(transport, predecessor);
+    };
+    await Promise.all(predecessors.map((each) => replace(each).catch(transport.report)));
+    if (!hasChosenId && predecessors.length === 0) return;
+    // An agent keeps the status of a check that it knows, whatever the registration says.
+    await this.report(health).catch(transport.report);
+    for (const { id, status = "critical" } of manualChecks) await this.#update(id!, { Status: status }).catch(transport.report);
+  }
+
+  async report(health: Health): Promise<void> {
+    // Versions of Consul differ in their answer for an unknown check, so any failure counts.
+    const response = await this.#update(`service:${this.#definition.id}`, health).catch(() => undefined);
+    // The agent writes to the catalog with the token of the registration, which may expire.
+    if (response?.token !== this.#registeredToken) await this.#atAgent((agent) => this.#announce(agent, health));
+  }
+
+  async remove(): Promise<void> {
+    const { id, hasChosenId } = this.#definition;
+    if (this.#home) await removeInstance(this.#transport, { agent: this.#home, id, hasChosenId, marker: this.#owner!.marker });
+  }
+
+  release(): void {
+    this.#owner?.release();
+  }
+
+  #atAgent<Result>(attempt: (agent: string) => Promise<Result>): Promise<Result> {
+    return this.#definition.address ? this.#transport.failOver(attempt) : attempt(this.#transport.addresses[0]!);
+  }
+
+  #update(checkId: string, body: object) {
+    return this.#transport.sendTo(this.#home, pathTo("/v1/agent/check/update/", checkId), { method: "PUT", body });
+  }
+
+  async #announce(agent: string, { Status }: Health): Promise<void> {
+    const body = this.#definition.body(Status, this.#owner!.marker);
+    // The further checks of a predecessor with this ID would stay for ever.
+    const query = { "replace-existing-checks": !this.#home };
+    const { token } = await this.#transport.sendTo(agent, "/v1/agent/service/register", { method: "PUT", body, query });
+    this.#registeredToken = token;
+    // If the old agent cannot be told, its copy expires.
+    if (this.#home !== agent) this.remove().catch(this.#transport.report);
+    this.#home = agent;
+  }
 }
 
 /** An agent confirms a removal even if it cannot reach a leader, so this waits for the catalog. */
@@ -123,7 +181,9 @@ async function healthOf(check?: () => unknown): Promise<Health> {
     if (result === "warning" || result === "critical") return { Status: result };
     // A Response has `ok`.
     const { ok = result, status = result } = Object(result);
-    if (result === undefined || (ok && !(result instanceof Error))) return { Status: "passing" };
+    // Under Jest and node:vm, an error can be of another realm.
+    const isError = result instanceof Error || /Error|DOMException/.test(Object.prototype.toString.call(result));
+    if (result === undefined || (ok && !isError)) return { Status: "passing" };
     return { Status: "critical", Output: `${status}` };
   } catch (error) {
     return { Status: "critical", Output: `${error}` };

@@ -46,7 +46,7 @@ const rows = [
   { files: /^recordings\//, once: "all", everywhere: "long" },
 
   { files: /^docs\/translations$/, once: "default" },
-  { files: /^docs\/guides$/, once: "long" },
+  { files: /^docs\/(?:guides|frameworks)$/, once: "long" },
   { files: /^docs\/tutorial$/, once: "all", everywhere: "long" },
   { files: /^docs\//, once: "all" },
 
@@ -54,7 +54,7 @@ const rows = [
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
   { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
-  { files: /^program\/client-shutdown$/, once: "all", everywhere: "all" },
+  { files: /^program\/client-(?:shutdown|restart)$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
   // It starts all three runtimes itself.
   { files: /^program\/client-network$/, once: "all", only: "node" },
@@ -123,7 +123,8 @@ const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-dir
 const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 
 /** These tests download packages, possibly through a proxy with a private certificate authority. */
-const downloads = /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples)$|^program\/package$|docs-site$|workerd$/;
+const downloads =
+  /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|frameworks)$|^program\/package$|docs-site$|workerd$/;
 
 const defaultGates = ["types", "lint", "style", "reference"];
 

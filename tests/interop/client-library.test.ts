@@ -5,6 +5,7 @@ import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
 import { cases, createSite } from "../adapters/fetch/suite.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { testRestarts } from "../support/restarts.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, type Peer, runPeer, startPeer } from "./peers.ts";
 
@@ -25,6 +26,7 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
   after(() => peer.stop());
 
   for (const name of caseNames) it(name, () => runCase(name, address));
+  testRestarts(() => address);
 
   for (const [name, run] of Object.entries(cases))
     it(`${name} (against Consul)`, async () => {

@@ -277,6 +277,26 @@ describe("the graceful shutdown of the client", () => {
       assert.deepEqual([await program.ended(), await program.isLocked()], [[143, "leading", "aborted"], false]);
     });
 
+  it("a worker thread deregisters its server when the main thread passes SIGTERM on", async () => {
+    const program = start(`import { Worker, parentPort, isMainThread } from "node:worker_threads";
+      if (isMainThread) {
+        const worker = new Worker(new URL(import.meta.url));
+        process.once("SIGTERM", () => worker.postMessage("stop"));
+      } else {
+        parentPort.once("message", () => consul.close().then(() => process.exit()));
+        await consul.register(listen(), { name, ttl: "1h" });
+      }`);
+    await program.listed(1);
+    program.kill();
+    assert.deepEqual([await program.ended(), await consul.service(program.name).healthy()], [[0], []]);
+  });
+
+  it("register() rejects an app that has close() but no server as invalid", async () => {
+    const program = start(`for (const app of [{ close() {} }, { server: {}, close() {} }, { stop: true }])
+      await consul.register(app, { name }).catch(({ code }) => console.log(code));`);
+    assert.deepEqual(await program.ended(), [0, "invalid", "invalid", "invalid"]);
+  });
+
   // On Bun, disconnect() closes no server.
   if (runtime !== "bun")
     it("worker.disconnect() of node:cluster costs no POST on the shared port", async () => {

@@ -33,11 +33,15 @@ interface ManagedServer {
   attach(lifecycle: Lifecycle): () => void;
 }
 
-/** A server can be registered several times, but its methods must be replaced only once. */
-const managedServers = new WeakMap<object, ManagedServer>();
+/**
+ * A server can be registered several times, but its methods must be replaced only once. That
+ * includes other copies of this module, such as those of a hot reload.
+ */
+const managedKey = Symbol.for("proconsul.managedServer");
+const managedOf = (server: object = {}): ManagedServer | undefined => Reflect.get(server, managedKey);
 
 export function manageServer(server: StoppableServer): ManagedServer {
-  const known = managedServers.get(server);
+  const known = managedOf(server);
   if (known) return known;
   const owners = new Set<Lifecycle>();
   let closing: Promise<unknown> | undefined;
@@ -74,14 +78,14 @@ export function manageServer(server: StoppableServer): ManagedServer {
     managed.isClosing = false;
   });
   Object.assign(server, { [Symbol.asyncDispose]: managed.close });
-  managedServers.set(server, managed);
+  Object.defineProperty(server, managedKey, { value: managed });
   return managed;
 }
 
 /** The client closes with the last of its registrations. */
 function closeServer(lifecycle: Lifecycle, server: object): Promise<void> {
   const registrations = [...lifecycle.participants].filter((each) => each.deregister);
-  const isLast = registrations.length > 0 && registrations.every((each) => managedServers.get(each.server!)?.isClosing);
+  const isLast = registrations.length > 0 && registrations.every((each) => managedOf(each.server)?.isClosing);
   return isLast || lifecycle.closing ? closeClient(lifecycle) : shutDown([lifecycle], server);
 }
 

@@ -25,6 +25,7 @@ interface AnyServer extends StoppableServer {
   readonly addr?: Bound;
   readonly url?: URL;
   readonly server?: AnyServer;
+  getHttpServer?(): AnyServer;
   once?(event: string, listener: (error?: unknown) => void): unknown;
   listeners?(event: string): object[];
   listen?(at: object, done: (error?: unknown) => void): AnyServer;
@@ -59,13 +60,15 @@ export async function registerHttpServer(
   target: HttpServer,
   given: ServerRegistrationOptions | undefined,
 ): Promise<Registration> {
-  const app = (fastifyApps.get(target) ?? target) as AnyServer;
+  // An app of NestJS wraps one of Express or Fastify.
+  const inner = (target as AnyServer | undefined)?.getHttpServer?.() ?? target;
+  const app = (fastifyApps.get(inner) ?? inner) as AnyServer;
   const { signals, ...options } = parseOptions(serverRules, given);
   const isExpress = typeof target === "function" && app.listen;
-  if (!(isExpress || (app?.shutdown ?? app?.stop ?? app?.close)) || !options.name)
+  if (!(isExpress || isServer(app?.server ?? app)) || !options.name)
     throw new ConsulError(
       "invalid",
-      "register needs a server or an app of Express or Fastify, and { name }. For Hono, pass the server that runs the app",
+      "register needs a server or an app of Express, Fastify or NestJS, and { name }. For Hono, Koa or Next.js, pass the server that runs the app",
     );
   if (signals === false) Object.assign(lifecycle.options, { signals });
   const running = isExpress ? expressServers.get(app) : (app.server ?? app);
@@ -91,6 +94,10 @@ export async function registerHttpServer(
     if (!running) await managed.close();
     throw error;
   }
+}
+
+function isServer(server: AnyServer | undefined): boolean {
+  return typeof (server?.prependListener ? server.close : (server?.shutdown ?? server?.stop)) === "function";
 }
 
 function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptions): Promise<AnyServer> {

@@ -57,12 +57,13 @@ export interface EndpointOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A server of Node, `Bun.serve` or `Deno.serve`, or an app of Fastify or Express. */
+/** A server of Node, `Bun.serve` or `Deno.serve`, or an app of Fastify, Express or NestJS. */
 export type HttpServer =
   | { address(): unknown; close(): unknown }
   | { readonly port: number | undefined; stop(): unknown }
   | { readonly addr: unknown; shutdown(): unknown }
   | { readonly server: unknown; close(): unknown }
+  | { getHttpServer(): unknown }
   | { (...given: never[]): unknown; listen(): unknown };
 
 /** Without `address` and `port`, those on which the server listens are registered. */

@@ -14,6 +14,7 @@ const blockingMax = 30;
 /** The limit for `throttleTime` after the agent has refused a connection. */
 const blockingMaxThrottled = 6;
 const throttleTime = 60_000;
+const closedConnectionCodes = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 const keptMax = 1024;
 /** A watch looks this often whether it is idle, which also shows that it is alive. */
 const tickInterval = 500;
@@ -172,6 +173,11 @@ export class BlockingQueryCache {
 
   async #tick(entry: Entry, run: Run): Promise<void> {
     while (entry.run === run) {
+      // After a freeze, this timer can run before any call. The connection may have died silently.
+      if (!isAlive(run) && entry.state !== undefined) {
+        this.#end(entry);
+        break;
+      }
       run.tickedAt = performance.now();
       const isIdle = run.tickedAt - entry.usedAt >= this.#idleTimeout;
       const mayContinue = this.#blocking.has(entry) && this.#blocking.size <= this.#limit;
@@ -192,8 +198,7 @@ export class BlockingQueryCache {
       if (recovered !== undefined) entry.state = recovered;
       else if (entry.state !== undefined) this.#transport.report(error);
       entry.failure = error;
-      // At its limit, Consul 1.8 closes a new connection without a response.
-      const isFull = !entry.run?.hasHeard && /concurrent connections|ECONNRESET|EPIPE|hang up|side closed/.test(`${error}`);
+      const isFull = !entry.run?.hasHeard && isAgentFull(error as Failure);
       if (isFull) this.#throttledUntil = performance.now() + throttleTime;
       // A first call waits for the next attempt of a throttled watch.
       if (entry.state !== undefined || !(isFull || (error as ConsulError).status === 429)) hear();
@@ -217,6 +222,18 @@ export class BlockingQueryCache {
       hear();
     }
   }
+}
+
+interface Failure {
+  readonly status?: number;
+  readonly code?: string;
+  readonly cause?: Failure;
+}
+
+/** At its limit, an agent answers 429. Consul 1.8 closes a new connection without a response. */
+function isAgentFull({ status, cause }: Failure): boolean {
+  // Node's `fetch` wraps the error of its socket.
+  return status === 429 || [cause, cause?.cause].some((error) => closedConnectionCodes.includes(error?.code ?? ""));
 }
 
 function abortIfAllowed(controller: AbortController | undefined): void {

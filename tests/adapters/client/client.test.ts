@@ -1,5 +1,6 @@
 /** `proconsul/client` before our own agent, on the runtime of the test. */
 import { after, before } from "node:test";
+import { runInNewContext } from "node:vm";
 import { createClient } from "../../../adapters/client/client.ts";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { createAgent } from "../../support/embedded.ts";
@@ -15,6 +16,30 @@ describe("proconsul/client", () => {
   after(() => agent.stop());
 
   for (const name of caseNames) it(name, () => runCase(name, agent.url!));
+
+  it("register() replaces an equal registration of its process, and counts an error of another realm as critical", async () => {
+    const paths: string[] = [];
+    const consul = createClient({
+      address: agent.url!,
+      timeout: waitLimit,
+      fetch(url, init) {
+        paths.push(new URL(url).pathname);
+        return fetch(url, init);
+      },
+    });
+    const options = { name: "twice", ttl: "1h" };
+    const first = await consul.register(options);
+    await using second = await consul.register({ ...options, check: () => runInNewContext("new Error('down')") });
+    await first.deregister();
+    const checks = await consul.request<{ Status: string }[]>("/v1/health/checks/twice");
+    assert.deepEqual(
+      checks.map(({ Status }) => Status),
+      ["critical"],
+    );
+    paths.length = 0;
+    await second.deregister();
+    assert.deepEqual(paths, [`/v1/agent/service/deregister/${second.id}`]);
+  });
 
   it("a registration of proconsul/client recovers in the catalog after its first token has ended", async () => {
     const management = crypto.randomUUID();

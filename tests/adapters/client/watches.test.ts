@@ -1,0 +1,54 @@
+/** The cache of blocking queries, before agents that misbehave. */
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { BlockingQueryCache } from "../../../adapters/client/fetch/watches.ts";
+import { fetchFromAgent } from "../../../adapters/client/node-http/agent-fetch.ts";
+import { type ClientOptions, createTransport } from "../../../adapters/client/transport.ts";
+import { assert, type Cleanup, describe, itWithCleanup } from "../../support/harness.ts";
+import { waitFor, waitLimit } from "../../support/wait-limit.ts";
+
+const respond = (body: string) => Response.json(body, { headers: { "X-Consul-Index": "1" } });
+
+function openCache(test: Cleanup, fetch: NonNullable<ClientOptions["fetch"]>) {
+  const cache = new BlockingQueryCache(createTransport({ address: "agent", timeout: waitLimit, fetch }), 2 * waitLimit, () => {});
+  test.after(() => cache.stop());
+  return async () => cache.latest<string, string>("key", () => ({ path: "/", shape: (body) => body }));
+}
+
+describe("BlockingQueryCache", () => {
+  itWithCleanup("BlockingQueryCache asks again after a freeze, also if its timer runs before the next call", async (test) => {
+    let state = "old";
+    let blocked: AbortSignal | undefined;
+    const read = openCache(test, async (url, { signal }) =>
+      url.includes("index=") ? new Promise(() => (blocked = signal!)) : respond(state),
+    );
+    await read();
+    await waitFor(async () => blocked, Boolean);
+    state = "new";
+    const { now } = performance;
+    performance.now = () => now.call(performance) + 4000;
+    test.after(() => (performance.now = now));
+    await waitFor(async () => blocked!.aborted, Boolean);
+    assert.equal(await read(), "new");
+  });
+
+  itWithCleanup("BlockingQueryCache lets a first call wait if the agent closes a new connection", async (test) => {
+    const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+    test.after(() => server.close());
+    await once(server, "listening");
+    let attempts = 0;
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    assert.equal(
+      await openCache(test, async (_, init) => (attempts++ < 2 ? fetchFromAgent(url, init) : respond("room")))(),
+      "room",
+    );
+  });
+
+  itWithCleanup("BlockingQueryCache does not take an agent for full because of the text of its error", async (test) => {
+    const responses = [new Response("rpc error: ECONNRESET", { status: 500 })];
+    await assert.rejects(
+      openCache(test, async () => responses.pop() ?? respond("later")),
+      { status: 500 },
+    );
+  });
+});
