@@ -68,6 +68,9 @@ function openOnDeno(): CLibrary {
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
+/** The bundler of Next.js follows a direct call, and then fails on the native library. */
+const requireInstalled = (name: string): Koffi => Reflect.apply(createRequire(import.meta.url), undefined, [name]);
+
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 // Deno has no types for this module.
@@ -96,12 +99,12 @@ function koffi(): Koffi {
 function installedKoffi(): Koffi {
   try {
     // The npm package depends on these builds, so that only Windows has to download native code.
-    if (process.platform === "win32") return createRequire(import.meta.url)(`@koromix/koffi-win32-${process.arch}`);
+    if (process.platform === "win32") return requireInstalled(`@koromix/koffi-win32-${process.arch}`);
   } catch {
     // A clone depends on koffi itself, whose own dependencies a package manager may hide.
   }
   try {
-    return createRequire(import.meta.url)("koffi");
+    return requireInstalled("koffi");
   } catch (cause) {
     throw new Error(`the library koffi is needed for that (npm install koffi): ${messageOf(cause)}`, { cause });
   }
