@@ -141,8 +141,8 @@ async function exchange({ runtime, signal }: FetchContext, request: ProviderRequ
     cancel: signal,
   };
   const response = await client.request(sent).catch(({ code, message }: AgentError) => {
-    // The client quotes the whole URL, and a header's value if that has a line break.
-    throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "").replace(/(field value) ".*"/, "$1") });
+    // The client quotes the whole URL, whose query may hold a secret.
+    throw new AgentError(code, { message: message.replace(/\?[^"\s]*/, "") });
   });
   if (response.truncated) throw badResponseError(request, `the response is longer than ${bytesMax} bytes`, "too-large");
   return response;

@@ -179,7 +179,7 @@ describe("cloud auto-join with a faulty API", () => {
     "cloud auto-join rejects a token with a line break without quoting it",
     "hetzner",
     { apis, env: { HCLOUD_TOKEN: "se\ncret" } },
-    /^(?!.*cret).*field value for key/s,
+    /^(?!.*cret).*field value for "authorization"/s,
   );
 
   it("cloud auto-join does not follow a pagination link to another server", async () => {
