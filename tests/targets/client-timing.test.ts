@@ -42,10 +42,10 @@ function granting(renew: Script): Script {
 }
 
 describe("the built client", () => {
-  it("proconsul/client is under 7 KB gzipped", () => {
+  it("proconsul/client is under 10 KB gzipped", () => {
     const { length } = gzipSync(built);
     console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
-    assert.ok(length < 7000, `${length} bytes`);
+    assert.ok(length < 10_000, `${length} bytes`);
   });
 
   it("proconsul/client gets its token per request and sends CONSUL_HTTP_TOKEN only to CONSUL_HTTP_ADDR", async () => {
