@@ -3,7 +3,6 @@ import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
-import { minify } from "terser";
 import { common } from "./build-options.mjs";
 import { filesBelow, root } from "./setup/process.mjs";
 
@@ -59,20 +58,9 @@ await build({
 const portable = { ...common, outdir, platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
 await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
-// The client must stay under 7 KB gzipped. Terser saves 350 bytes, and shorter names of properties
-// 130. List only names that no user, agent or platform sees.
-const internalNames = `rejectsUndefined sendTo failOver report addresses send trackWatch participants onChange closing isClosed
-  timeLeft lifecycle transport client clock monotonic after cancel create renew onExtended onEnded verify options server tracked`;
-const mangleProps = new RegExp(`^(${internalNames.split(/\s+/).join("|")})$`);
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
-await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, mangleProps, define });
-const minified = await minify(readFileSync(join(outdir, "client.mjs"), "utf8"), {
-  module: true,
-  ecma: 2020,
-  compress: { passes: 4, lhs_constants: false, unsafe_arrows: true },
-});
-writeFileSync(join(outdir, "client.mjs"), minified.code);
+await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define });
 const { metafile } = await build({
   ...common,
   metafile: true,

@@ -62,9 +62,7 @@ ${licences((path, entry) => path === library || isInDist(path, entry))}`;
   throw new Error("the executable has no runtime whose licence is known; scripts/executable builds one");
 }
 
-/** The two minifiers, and the dependencies of Terser. */
-const buildTools = /^node_modules\/(esbuild|terser|@jridgewell|acorn|buffer-from|source-map|source-map-support)(\/|$)/;
-const isInDist = (path, { dev, optional }) => !dev && !optional && !buildTools.test(path);
+const isInDist = (path, { dev, optional }) => !dev && !optional && path !== "node_modules/esbuild";
 
 /**
  * The text with the licences of libraries: by default, of all that dist/ contains. `isBundled` gets

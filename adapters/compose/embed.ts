@@ -34,7 +34,7 @@ import {
   parseCheck,
   parseService,
 } from "../../core/config/definitions-from-code.ts";
-import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
+import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { ConfigInput } from "../../core/config/input.ts";
 import {
   boolean,
@@ -173,7 +173,7 @@ export interface Preset {
  * may start the others next. If this rejects, nothing is left running.
  */
 export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOptions): Promise<AgentHandle> {
-  const options = parseOptions("createAgent", agentRules, given);
+  const options = parseOptions(agentRules, given, "createAgent");
   const { listen = "random" } = options;
   const ports = preset.createRuntime({
     logSink: options.log ?? (() => {}),
@@ -222,7 +222,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
     store: agent.store,
     cluster: agent.cluster,
-    changes: (selection) => agent.changes(parseOptions("changes", changesRules, selection)),
+    changes: (selection) => agent.changes(parseOptions(changesRules, selection, "changes")),
     history: (key, where) => historyOf(agent.store, key, where),
     api: agent,
     extensions: (point) => agent.extensions(point),
@@ -300,7 +300,7 @@ async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] 
 
 async function historyOf(store: StoreApi, key: string, given?: Where): ReturnType<AgentHandle["history"]> {
   parseArgument(nonEmpty, key, "key");
-  const where = parseOptions("history", whereRules, given);
+  const where = parseOptions(whereRules, given, "history");
   const { result } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
   return result.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
 }
@@ -327,7 +327,7 @@ async function configure(
       freePorts: listen !== "configured",
       fragmentsName: "the config of createAgent",
       fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
-        parseArgument(json, fragment, "Cannot use the config of createAgent", "config-invalid"),
+        parseSetting(json, fragment, "Cannot use the config of createAgent"),
       ),
     },
     { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },

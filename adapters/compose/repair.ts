@@ -25,7 +25,7 @@ export interface NodeHandle {
 export function createNodeRepairHandle(repair: RepairApi | undefined, node: string, given?: Where): NodeHandle {
   if (repair === undefined) throw new AgentError("not-supported", { message: 'agent.on needs the plugin "repair"' });
   parseArgument(nonEmpty, node, "node");
-  const where = parseOptions("on", whereRules, given);
+  const where = parseOptions(whereRules, given, "on");
   const carryOut = (kind: Repair["kind"], id: string) =>
     repair.carryOut({ kind, node, id: parseArgument(nonEmpty, id, "id") }, where);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRunReport> => {
@@ -40,7 +40,7 @@ export function createNodeRepairHandle(repair: RepairApi | undefined, node: stri
       parseArgument(boolean, enable, "enable");
       // A misspelt or undefined `serviceId` would take the whole node out of service.
       const rules: Rules<typeof options> = { serviceId: defined(nonEmpty), reason: string };
-      const { serviceId, reason = "" } = parseOptions("setMaintenance", rules, options);
+      const { serviceId, reason = "" } = parseOptions(rules, options, "setMaintenance");
       const kind = serviceId === undefined ? "maintenance" : "service/maintenance";
       await repair.carryOut({ kind, node, id: serviceId ?? "", enable, reason }, where);
     },

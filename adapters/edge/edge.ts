@@ -64,7 +64,7 @@ export class Consul {
   #rendezvous: Promise<Rendezvous> | undefined;
 
   constructor(state: DurableObjectContext, variables: ConsulVariables, options?: ConsulOptions) {
-    const { plugins = [], idleTime = 30_000 } = parseOptions("Consul", consulRules, options);
+    const { plugins = [], idleTime = 30_000 } = parseOptions(consulRules, options, "Consul");
     this.#state = state;
     this.#variables = variables;
     this.#hasUi = plugins.some(({ name }) => name === "ui");

@@ -32,7 +32,7 @@ export interface CreateWebAgentOptions extends CreateAgentOptions {
  */
 export async function createAgent(given?: CreateWebAgentOptions): Promise<AgentHandle> {
   const rules: Rules<CreateWebAgentOptions> = { ...agentRules, openStore: callback };
-  const { openStore = openPlatformStore, ...options } = parseOptions("createAgent", rules, given);
+  const { openStore = openPlatformStore, ...options } = parseOptions(rules, given, "createAgent");
   if ((options.listen ?? "none") !== "none" || options.joinCode !== undefined)
     refuse("Cannot listen or join: browsers and edge runtimes have no sockets. Ask the agent with agent.fetch");
   return createEmbeddedAgent(

@@ -1,7 +1,9 @@
 /**
  * Checks arguments for callers whom no compiler checks. `proconsul/client` includes this file, so
- * it imports nothing. No message quotes a value, which may be a secret.
+ * it imports little. No message quotes a value, which may be a secret.
  */
+import { parseDuration } from "../go/duration.ts";
+import { messageOf } from "./errors.ts";
 
 /** Milliseconds, or a text with the units ms, s, m and h, such as "1m30s". */
 export type Duration = number | string;
@@ -67,16 +69,10 @@ export const port: Rule<number> = (value, name) =>
 export const defined = <Value>(inner: Rule<Value>): Rule<Value> =>
   Object.assign((value: unknown, name: string) => inner(value, name), { rejectsUndefined: true });
 
-const millisPerUnit = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
-
-/** From 0 to Infinity. The parser of core/go, with its messages, is too large for the client. */
+/** From 0 to Infinity. */
 export const duration: Rule<number> = (value, name) => {
-  let sum = 0;
-  const add = (_: string, amount: string, unit: keyof typeof millisPerUnit): string => {
-    sum += +amount * millisPerUnit[unit];
-    return "";
-  };
-  if (value && typeof value === "string" && !value.replace(/(\d*\.?\d+)(ms|s|m|h)/g, add)) return sum;
+  const parsed = typeof value === "string" ? parseDuration(value) : undefined;
+  if (parsed?.kind === "duration" && parsed.millis >= 0) return parsed.millis;
   return rule<number>('milliseconds, or a string such as "10s"', (given) => typeof given === "number" && given >= 0)(value, name);
 };
 
@@ -123,6 +119,28 @@ export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>>
         parsed[option] ??= inner(given[key], `${name}.${key}`);
     }
     return parsed as Parsed<Options>;
+  };
+}
+
+interface ArgumentParser {
+  /** Returns the argument in its normal form. */
+  parseArgument<Value>(rule: Rule<Value>, value: unknown, name: string): Value;
+  /** Returns a copy with durations in milliseconds. An error names the function `taker`. */
+  parseOptions<Options>(rules: Rules<Options>, given: NoInfer<Options> | undefined, taker?: string): Parsed<Options>;
+}
+
+/** Applies rules, and throws the errors of one library instead of a TypeError. */
+export function createArgumentParser(toError: (message: string) => Error): ArgumentParser {
+  const parseArgument: ArgumentParser["parseArgument"] = (rule, value, name) => {
+    try {
+      return rule(value, name);
+    } catch (error) {
+      throw toError(messageOf(error));
+    }
+  };
+  return {
+    parseArgument,
+    parseOptions: (rules, given, taker) => parseArgument(optionsOf(rules), given, taker ? `${taker}: options` : "options"),
   };
 }
 

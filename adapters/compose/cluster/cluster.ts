@@ -7,7 +7,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { memoryStorage } from "../../shared/memory.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
-import { parseArgument, parseOptions } from "../../../core/config/arguments.ts";
+import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
 import { integer, listOf, type Rules, rule } from "../../../core/types/rules.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
@@ -85,9 +85,9 @@ interface ClusterContext {
 
 /** Resolves when all members can read and write. If this rejects, nothing is left running. */
 export async function createEmbeddedCluster(preset: Preset, given?: CreateClusterOptions): Promise<ClusterHandle> {
-  const options = parseOptions("createCluster", clusterRules, given);
+  const options = parseOptions(clusterRules, given, "createCluster");
   const { servers = 3, clients = 0 } = options;
-  parseArgument(integer(1, membersMax), servers + clients, "createCluster: servers + clients", "config-invalid");
+  parseSetting(integer(1, membersMax), servers + clients, "createCluster: servers + clients");
   const { clock } = preset.createRuntime({ logSink() {}, logLevel: "error" });
   const context: ClusterContext = {
     preset,
