@@ -42,7 +42,7 @@ async function listen(server: net.Server, fields: Partial<Destination> = {}, add
     send,
     read: async (init?: RequestInit, path?: string) => (await send(init, path)).text(),
     [Symbol.dispose]() {
-      sender.rest();
+      sender.suspend();
       server.close();
       for (const socket of sockets) socket.destroy();
     },
@@ -380,7 +380,7 @@ describe("the sender before unusual servers", () => {
       let arrivals = 0;
       using site = await listenWithFrames((id) => [++arrivals === 2 ? status200(id, flag.endStream) : refuse(id)]);
       assert.equal(await site.read(post("a")), "");
-      site.sender.rest();
+      site.sender.suspend();
       await assert.rejects(site.send(post("a")), { outcome: "connect-failure" });
       await assert.rejects(site.send(post(new Blob(["a"]).stream())), { outcome: "reset" });
     });

@@ -47,7 +47,7 @@ export function createFetchClient<OwnSender extends Sender>(
   const options = { ...defaults, ...parseClientOptions(fetchClientRules, given) };
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners);
-  const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.rest());
+  const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.suspend());
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const sender: OwnSender = createSender(options, () => watches.checkIdle());
   const context = {

@@ -29,7 +29,7 @@ export interface Sender {
    */
   send(destination: Destination, path: string, init: RequestInit, timeout: number): Promise<Response>;
   /** Stops the renewal of certificates, and closes idle connections. */
-  rest(): void;
+  suspend(): void;
 }
 
 /** "connect-failure" proves that nothing was sent. */
@@ -46,7 +46,7 @@ export class AttemptError extends Error {
 export function createFetchSender({ as, tls }: FetchClientOptions): Sender {
   if (as || tls) throw new ConsulError("invalid", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
   return {
-    rest() {},
+    suspend() {},
     async send({ endpoint, security }, path, given, timeout) {
       const limit = new AbortController();
       // The caller's signal must also reach the body, which is read after the call has returned.

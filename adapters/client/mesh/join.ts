@@ -17,7 +17,7 @@ import type { FullRuntime } from "../../node-api/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
 import type { ConsulClientOption } from "./types.ts";
 
-export interface MeshMembership {
+export interface MeshContext {
   readonly mesh: ConnectService;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
@@ -30,7 +30,7 @@ export const consulRules: Rules<ConsulClientOption> = {
   consul: (value, name) => (typeof value === "string" ? nonEmpty : optionsOf(clientRules))(value, name),
 };
 
-export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
+export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
   const { transport, lifecycle } = createClientParts(
     { fetch: fetchFromAgent, ...parseClientOptions(clientRules, consul) },

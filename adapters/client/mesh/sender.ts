@@ -10,21 +10,21 @@ import type { FetchClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
 import { dial, type Route, tls } from "../node-http/dial.ts";
 import { asConnectAttempt, Pool } from "../node-http/pool.ts";
 import { clientRules } from "../transport.ts";
-import { createMembership } from "./membership.ts";
+import { createCertificateRenewal } from "./renewal.ts";
 
 export interface SocketSender extends Sender {
   /** Opens a connection for HTTP/1.1, which the caller owns. Rejects as `send` does. */
   connect(destination: Destination, signal?: AbortSignal): Promise<Socket>;
 }
 
-/** Calls `onPrepared` whenever it may have started the watches that `rest` stops. */
+/** Calls `onPrepared` whenever it may have started the watches that `suspend` stops. */
 export function createSocketSender(options: FetchClientOptions, onPrepared: () => void): SocketSender {
   const pool = new Pool();
-  const membership = createMembership(options.as ?? "", pickOptions(clientRules, options));
+  const renewal = createCertificateRenewal(options.as ?? "", pickOptions(clientRules, options));
   function routeTo(destination: Destination, protocols: string[], signal?: AbortSignal): Route | Promise<Route> {
     if (destination.security === "none") return plainRoute(destination);
     if (destination.security === "tls") return tlsRoute(destination, options.tls ?? {}, protocols);
-    const joined = runDetached(() => membership.prepare().finally(onPrepared));
+    const joined = runDetached(() => renewal.prepare().finally(onPrepared));
     const route = joined.then(({ mesh }) => meshRoute(destination, mesh));
     return unlessAborted(route, signal);
   }
@@ -38,8 +38,8 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
       const route = await routeTo(destination, ["http/1.1"], signal);
       return asConnectAttempt(() => dial(route, signal), signal);
     },
-    rest() {
-      membership.rest();
+    suspend() {
+      renewal.suspend();
       pool.closeIdle();
     },
   };

@@ -11,7 +11,7 @@ import { ConsulError } from "../errors.ts";
 import { register } from "../register.ts";
 import { addParticipant, closeClient } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { consulRules, toConsulError, joinMesh, type MeshMembership } from "./join.ts";
+import { consulRules, toConsulError, joinMesh, type MeshContext } from "./join.ts";
 import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
@@ -58,7 +58,7 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
  * Authorizes each request, so that a kept connection does not outlive a denial. That comes before
  * the body, so that a denied caller cannot fill the memory.
  */
-function guarded({ mesh, transport }: MeshMembership, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
+function guarded({ mesh, transport }: MeshContext, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
   const allowed = new WeakMap<PeerCertificate, Caller>();
   const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
     transport.report(error);

@@ -2,28 +2,28 @@
 import type { ClientOptions } from "../client.ts";
 import { isTemporary } from "../errors.ts";
 import { waitAtMost } from "../waiting.ts";
-import type { MeshMembership } from "./join.ts";
+import type { MeshContext } from "./join.ts";
 
-/** After a rest, a call waits this long for new certificates, and then uses the last ones. */
+/** After `suspend`, a call waits this long for new certificates, and then uses the last ones. */
 const refreshWaitMax = 1000;
 
-interface Membership {
+interface CertificateRenewal {
   /** Rejects with a `ConsulError` if the agent gives no certificate. */
-  prepare(): Promise<MeshMembership>;
+  prepare(): Promise<MeshContext>;
   /** Stops the renewal until the next `prepare`. */
-  rest(): void;
+  suspend(): void;
 }
 
-export function createMembership(as: string, consul: ClientOptions): Membership {
-  let joining: Promise<MeshMembership> | undefined;
-  let ready: Promise<MeshMembership> | undefined;
-  let last: MeshMembership | undefined;
+export function createCertificateRenewal(as: string, consul: ClientOptions): CertificateRenewal {
+  let joining: Promise<MeshContext> | undefined;
+  let ready: Promise<MeshContext> | undefined;
+  let last: MeshContext | undefined;
 
-  function rejoin(): Promise<MeshMembership> {
+  function rejoin(): Promise<MeshContext> {
     const attempt = import("./join.ts").then(({ joinMesh }) => joinMesh(as, { consul }));
     joining = attempt;
     const outcome = attempt.then(
-      // After `rest`, nothing renews these certificates, so they must not replace newer ones.
+      // After `suspend`, nothing renews these certificates, so they must not replace newer ones.
       (joined) => (last = (joining !== attempt && last) || joined),
       (error: unknown) => {
         if (joining === attempt) joining = ready = undefined;
@@ -41,7 +41,7 @@ export function createMembership(as: string, consul: ClientOptions): Membership 
       const waitedFor = await ready;
       return last ?? waitedFor;
     },
-    rest() {
+    suspend() {
       joining?.then((joined) => joined.leaving.abort()).catch(() => {});
       joining = ready = undefined;
     },
