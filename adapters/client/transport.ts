@@ -28,8 +28,8 @@ const quoteMax = 200;
 
 export interface ClientOptions {
   /**
-   * An agent, or several of one datacenter: "10.0.0.1:8500", "https://example.com/consul". Without
-   * it, CONSUL_HTTP_ADDR, CONSUL_HTTP_SSL and CONSUL_HTTP_TOKEN apply, or else "127.0.0.1:8500".
+   * An agent, or several of one datacenter: "10.0.0.1:8500", "https://example.com/consul",
+   * "unix:///run/consul.sock". Without it, the variables CONSUL_HTTP_* apply, as for a command.
    */
   readonly address?: string | readonly string[] | undefined;
   /** A function is asked before each request, so that a token can be replaced. */
@@ -133,20 +133,62 @@ export interface Transport {
   send<Body>(path: string, options?: RequestOptions): Promise<Body>;
 }
 
+/** They apply to every agent that is reached by HTTPS. */
+export const certificateVariables: readonly string[] = [
+  "CONSUL_CACERT",
+  "CONSUL_CAPATH",
+  "CONSUL_CLIENT_CERT",
+  "CONSUL_CLIENT_KEY",
+  "CONSUL_TLS_SERVER_NAME",
+];
+
+export const warnOnConsole = (error: unknown): void => console.warn(`${error}`);
+
+/** The token of the environment is meant for the agent of the environment, and goes to no other. */
+const environmentOf = (options: ClientOptions) => (!options.address && globalThis.process?.env) || {};
+
+/** The URL of each agent. `urlOfSocket` gives the one that stands for a Unix socket. */
+export function agentUrlsOf(options: ClientOptions, urlOfSocket?: (scheme: string, path: string) => string): string[] {
+  const env = environmentOf(options);
+  const ssl = env.CONSUL_HTTP_SSL || "false";
+  // A misspelt value must not send the token in plain text.
+  if (!/^([01tf]|true|false)$/i.test(ssl)) throw new ConsulError("invalid", 'CONSUL_HTTP_SSL must be "true" or "false"');
+  const scheme = /^[1t]/i.test(ssl) ? "https" : "http";
+  const urls = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"].flat().map((address) => {
+    const [, prefix = "http", target = ""] = /^(?:(.*?):\/\/)?(.*)/s.exec(address)!;
+    if (prefix !== "unix" || !target)
+      return `${prefix === "http" ? scheme : prefix}://${target.replace(/^:/, "localhost:").replace(/\/+$/, "")}`;
+    if (urlOfSocket) return urlOfSocket(scheme, target);
+    throw new ConsulError("invalid", 'An address with unix:// needs the build for Node, Bun and Deno, and no option "fetch"');
+  });
+  if (urls[0] && urls.every((url) => /^https?:\/\/[^\s?#@]+$/.test(url) && URL.canParse(url))) return urls;
+  throw new ConsulError(
+    "invalid",
+    `${options.address ? "address" : "CONSUL_HTTP_ADDR"} must be a string such as "host:8500" or "https://host"`,
+  );
+}
+
+/** On Node, Bun and Deno, node-http/environment.ts has already turned the variables into options. */
+function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): void {
+  const env = environmentOf(options);
+  const refuse = (variable: string, option: "token" | "fetch"): void => {
+    if (env[variable] && options[option] === undefined)
+      throw new ConsulError(
+        "invalid",
+        `${variable} needs the build for Node, Bun and Deno. Unset it, or give the option "${option}"`,
+      );
+  };
+  refuse("CONSUL_HTTP_TOKEN_FILE", "token");
+  refuse("CONSUL_HTTP_AUTH", "fetch");
+  if (!isSecure) return;
+  for (const variable of certificateVariables) refuse(variable, "fetch");
+  if (/^[0f]/i.test(env.CONSUL_HTTP_SSL_VERIFY ?? "")) refuse("CONSUL_HTTP_SSL_VERIFY", "fetch");
+}
+
 export function createTransport(options: Parsed<ClientOptions>): Transport {
-  // The token of the environment is meant for the agent of the environment, and goes to no other.
-  const env = (!options.address && globalThis.process?.env) || {};
-  const {
-    token = env.CONSUL_HTTP_TOKEN ?? "",
-    timeout = timeoutDefault,
-    onError = (error) => console.warn(`${error}`),
-  } = options;
-  const scheme = /^(1|t|true)$/i.test(env.CONSUL_HTTP_SSL ?? "") ? "https" : "http";
-  const addresses = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"]
-    .flat()
-    .map((address) => (address.includes("://") ? address : `${scheme}://${address}`).replace(/\/$/, ""));
-  if (!addresses[0] || !addresses.every((address) => /^https?:\/\/[^\s?#@]+$/.test(address) && URL.canParse(address)))
-    throw new ConsulError("invalid", 'address must be a string such as "host:8500" or "https://host"');
+  const { token = environmentOf(options).CONSUL_HTTP_TOKEN ?? "", timeout = timeoutDefault, onError = warnOnConsole } = options;
+  const addresses = agentUrlsOf(options);
+  refuseUnsupportedVariables(options, addresses[0]!.startsWith("https:"));
   let current = 0;
 
   const sendTo: Transport["sendTo"] = async (address, path, request) => {

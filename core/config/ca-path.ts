@@ -6,7 +6,10 @@ import { configError } from "./schema/values.ts";
 const entriesMax = 4096;
 
 /** Lists the files at any depth. Rejects with `config-invalid` if there are none, or too many. */
-export async function listFilesRecursively(host: Host, directory: string): Promise<readonly string[]> {
+export async function listFilesRecursively(
+  host: Pick<Host, "stat" | "readDirectory">,
+  directory: string,
+): Promise<readonly string[]> {
   const [entries, files]: [string[], string[]] = [[directory], []];
   for (const path of entries) {
     if (entries.length > entriesMax) throw configError(`${directory} has more than ${entriesMax} entries`);

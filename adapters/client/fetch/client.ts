@@ -42,9 +42,9 @@ const fetchClientRules: Rules<FetchClientOptions> = {
 export function createFetchClient<OwnSender extends Sender>(
   given: FetchClientOptions | string,
   createSender: (options: FetchClientOptions, onPrepared: () => void) => OwnSender,
-  defaults?: Pick<FetchClientOptions, "fetch">,
+  withDefaults = <Options extends FetchClientOptions>(options: Options): Options => options,
 ): { readonly client: FetchClient; readonly context: PickContext; readonly sender: OwnSender } {
-  const options = { ...defaults, ...parseClientOptions(fetchClientRules, given) };
+  const options = withDefaults(parseClientOptions(fetchClientRules, given));
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners);
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.suspend());

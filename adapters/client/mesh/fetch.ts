@@ -5,7 +5,7 @@ import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 import { registerGrpcResolver } from "../integrations/grpc.ts";
 import { ServiceAgent } from "../integrations/http-agent.ts";
 import { composeDispatcher } from "../integrations/undici.ts";
-import { fetchFromAgent } from "../node-http/agent-fetch.ts";
+import { withEnvironment } from "../node-http/environment.ts";
 import { createSocketSender } from "./sender.ts";
 
 export { ConsulError } from "../errors.ts";
@@ -25,7 +25,7 @@ export interface NodeFetchClient extends FetchClient {
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): NodeFetchClient {
-  const { client, context, sender } = createFetchClient(options, createSocketSender, { fetch: fetchFromAgent });
+  const { client, context, sender } = createFetchClient(options, createSocketSender, withEnvironment);
   return {
     ...client,
     httpAgent: () => new ServiceAgent(context, sender.connect) as never,

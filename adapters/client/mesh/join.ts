@@ -8,7 +8,7 @@ import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
-import { fetchFromAgent } from "../node-http/agent-fetch.ts";
+import { withEnvironment } from "../node-http/environment.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
@@ -33,7 +33,7 @@ export const consulRules: Rules<ConsulClientOption> = {
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
   const { transport, lifecycle } = createClientParts(
-    { fetch: fetchFromAgent, ...parseClientOptions(clientRules, consul) },
+    withEnvironment(parseClientOptions(clientRules, consul)),
     updateSignalListeners,
   );
   // Bun differs from Node only in ports that are not used here.

@@ -10,7 +10,7 @@
  * These files are loaded at the first call. types.ts has all that a user sees.
  */
 import { type Client, createClientParts } from "../create.ts";
-import { fetchFromAgent } from "../node-http/agent-fetch.ts";
+import { withEnvironment } from "../node-http/environment.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
@@ -21,7 +21,7 @@ export type * from "./types.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: ClientOptions | string = {}): Client {
-  return createClientParts({ fetch: fetchFromAgent, ...parseClientOptions(clientRules, options) }, updateSignalListeners).client;
+  return createClientParts(withEnvironment(parseClientOptions(clientRules, options)), updateSignalListeners).client;
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Requests to agents. They take a proxy exactly where those of Consul's own client would. */
-import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
-import type { Address, ByteStream } from "../../../core/ports/mod.ts";
+import type { ClientTlsSettings } from "../../../core/config/client-credentials.ts";
+import type { ProxySelector } from "../../../core/go/http-proxy.ts";
+import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toBase64, utf8 } from "../../../core/types/bytes.ts";
-import { grantedEnvironment } from "../../node-api/permissions.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { abortable } from "../waiting.ts";
@@ -22,20 +22,46 @@ const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(c
 /** By agent, in order. The first `requestsMax` run, and `timeout` bounds the wait of the rest. */
 const queues = new Map<string, Set<() => void>>();
 
-/** The default of the option `fetch`. */
-export async function fetchFromAgent(href: string, init: RequestInit): Promise<Response> {
-  if (unqueued.test(href)) return send(href, init);
-  const { origin } = new URL(href);
-  const queue = queues.get(origin) ?? new Set();
-  queues.set(origin, queue);
+interface AgentAccess {
+  readonly proxies: ProxySelector;
+  /** By the origin that stands for the socket. */
+  readonly socketPaths: ReadonlyMap<string, string>;
+  readonly headers: Readonly<Record<string, string>>;
+  /** Only clients with the same key share their connections of TLS. */
+  readonly tlsKey: string;
+  readTls(): Promise<ClientTlsSettings>;
+}
+
+type AgentRoute = Route & { readonly isForProxy: boolean };
+
+/** Makes the default of the option `fetch`. */
+export function createAgentFetch(access: AgentAccess): (href: string, init: RequestInit) => Promise<Response> {
+  /** One for each address of the client. */
+  const routes = new Map<string, AgentRoute>();
+  return async (href, init) => {
+    const { origin, pathname, search } = new URL(href);
+    const route = routes.get(origin) ?? routeTo(origin, access);
+    routes.set(origin, route);
+    const send = () => pool.send(route, route.isForProxy ? href : pathname + search, init, 0);
+    try {
+      return await (unqueued.test(href) ? send() : enqueue(route.socketPath ?? origin, send, init.signal!));
+    } catch (error) {
+      throw error instanceof AttemptError ? error.cause : error;
+    }
+  };
+}
+
+async function enqueue(agent: string, send: () => Promise<Response>, signal: AbortSignal): Promise<Response> {
+  const queue = queues.get(agent) ?? new Set();
+  queues.set(agent, queue);
   let start!: () => void;
   const started = new Promise<void>((resolve) => (start = resolve));
   try {
-    if (queue.add(start).size > requestsMax) await abortable(started, init.signal!);
-    return await send(href, init);
+    if (queue.add(start).size > requestsMax) await abortable(started, signal);
+    return await send();
   } finally {
     queue.delete(start);
-    if (queue.size === 0) queues.delete(origin);
+    if (queue.size === 0) queues.delete(agent);
     let place = 0;
     for (const wake of queue) {
       wake();
@@ -44,26 +70,39 @@ export async function fetchFromAgent(href: string, init: RequestInit): Promise<R
   }
 }
 
-async function send(href: string, init: RequestInit): Promise<Response> {
-  const proxies = proxyFromEnvironment(grantedEnvironment());
-  const { origin, host: authority, pathname, search } = new URL(href);
-  const way = dialRouteOf({ method: "GET", url: origin }, proxies);
+function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTls }: AgentAccess): AgentRoute {
+  const socketPath = socketPaths.get(origin);
+  const url = new URL(origin);
+  if (socketPath) url.host = "localhost";
+  const way = dialRouteOf({ method: "GET", url: url.origin, ...(socketPath && { socketPath }) }, proxies);
+  const { host, port } = way.proxy ?? way.url;
   const isForProxy = needsAbsoluteFormTarget(way);
   const credentials = isForProxy && way.proxy?.credentials;
-  const handshake = (plain: ByteStream) =>
-    connectAlongRoute({ clock, tls, proxies, connect: async () => plain }, way, undefined, connectTimeout, new CancelSource());
-  const route: Route = {
-    key: `${origin} ${way.key}`,
+  const handshake = async (plain: ByteStream) => {
+    const settings = way.url.secure ? await readTls() : undefined;
+    return connectAlongRoute(
+      { clock, tls, proxies, connect: async () => plain },
+      way,
+      settings,
+      connectTimeout,
+      new CancelSource(),
+    );
+  };
+  return {
+    key: `${origin} ${way.key} ${tlsKey}`,
     name: way.url.host,
-    address: way.to as Address,
+    address: { host, port },
+    socketPath,
     origin,
-    authority,
-    headers: { "accept-encoding": "gzip", ...(credentials && { "proxy-authorization": `Basic ${toBase64(utf8(credentials))}` }) },
+    authority: url.host,
+    headers: {
+      ...headers,
+      "accept-encoding": "gzip",
+      ...(credentials && { "proxy-authorization": `Basic ${toBase64(utf8(credentials))}` }),
+    },
     protocol: "http/1.1",
     connectTimeout,
     handshake: way.proxy || way.url.secure ? handshake : undefined,
+    isForProxy,
   };
-  return pool.send(route, isForProxy ? href : pathname + search, init, 0).catch((error: unknown) => {
-    throw error instanceof AttemptError ? error.cause : error;
-  });
 }

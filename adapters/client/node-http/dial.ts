@@ -23,6 +23,8 @@ export interface Route {
   /** The server as a trace names it. */
   readonly name: string;
   readonly address: Address;
+  /** A Unix socket to dial instead of `address`. */
+  readonly socketPath?: string | undefined;
   /** The beginning of `response.url`. */
   readonly origin: string;
   /** The default of the header Host. */
@@ -35,8 +37,15 @@ export interface Route {
   readonly handshake?: ((plain: ByteStream) => Promise<ByteStream>) | undefined;
 }
 
-export async function dial({ address, connectTimeout: timeout, handshake }: Route, signal: AbortSignal): Promise<Socket> {
-  const tcp = await connectTo(clock, address, { timeout, cancel: signal, allowsHalfOpen: false });
+export async function dial(
+  { address, socketPath, connectTimeout: timeout, handshake }: Route,
+  signal: AbortSignal,
+): Promise<Socket> {
+  const tcp = await connectTo(clock, socketPath ? { path: socketPath } : address, {
+    timeout,
+    cancel: signal,
+    allowsHalfOpen: false,
+  });
   // The user of the socket learns of a failure by "close", even between two requests.
   tcp.on("error", () => {});
   readBeforeWriteErrors(tcp);

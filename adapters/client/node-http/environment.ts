@@ -1,0 +1,85 @@
+/** Turns the variables of the command line into options of the client. */
+import { readdir, readFile, stat } from "node:fs/promises";
+import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/config/client-credentials.ts";
+import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { grantedEnvironment } from "../../node-api/permissions.ts";
+import { ConsulError } from "../errors.ts";
+import { agentUrlsOf, certificateVariables, type ClientOptions, warnOnConsole } from "../transport.ts";
+import { createAgentFetch } from "./agent-fetch.ts";
+import { tls } from "./dial.ts";
+
+/** They are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
+const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];
+const tlsVariables = [...certificateVariables, "CONSUL_HTTP_SSL_VERIFY"];
+
+const host: SettingSource["host"] = {
+  readFile,
+  readDirectory: readdir,
+  async stat(path) {
+    const found = await stat(path);
+    return { kind: found.isDirectory() ? "directory" : "file", size: found.size };
+  },
+};
+
+/** Fills `address`, `token` and `fetch`. Reads the variables now, and their files when needed. */
+export function withEnvironment<Options extends ClientOptions>(options: Options): Options {
+  const env = grantedEnvironment();
+  const values = new Map([...certificateVariables, ...(options.address ? [] : agentVariables)].map((name) => [name, env[name]]));
+  const setting = (name: string): string => values.get(name) ?? "";
+  const fail = (reason: string): never => {
+    throw new Error(reason);
+  };
+  const source: SettingSource = { host, tls, setting, warn: fail, fail };
+  const { onError = warnOnConsole } = options;
+
+  const socketPaths = new Map<string, string>();
+  const urlOfSocket = (scheme: string, path: string): string => {
+    const origin = `${scheme}://unix-socket-${socketPaths.size + 1}.localhost`;
+    socketPaths.set(origin, path);
+    return origin;
+  };
+  return {
+    token: setting("CONSUL_HTTP_TOKEN_FILE")
+      ? createReloader(["CONSUL_HTTP_TOKEN_FILE"], () => readToken(source), onError)
+      : setting("CONSUL_HTTP_TOKEN"),
+    fetch: createAgentFetch({
+      proxies: proxyFromEnvironment(env),
+      socketPaths,
+      headers: authorizationOf(source),
+      tlsKey: JSON.stringify(tlsVariables.map(setting)),
+      readTls: createReloader(tlsVariables.filter(setting), () => readTlsSettings(source), onError),
+    }),
+    ...options,
+    address: agentUrlsOf(options, options.fetch ? undefined : urlOfSocket),
+  };
+}
+
+/**
+ * Reads at each call, because tokens and certificates are renewed in place. Meanwhile a file can be
+ * missing or empty, which must not end watches and locks, so the last good value then applies.
+ */
+function createReloader<Value>(
+  variables: readonly string[],
+  read: () => Promise<Value>,
+  report: (error: Error) => void,
+): () => Promise<Value> {
+  let last: Value | undefined;
+  let isFailing = false;
+  let reading: Promise<Value> | undefined;
+  async function reload(): Promise<Value> {
+    try {
+      const value = await read();
+      last = value || (last ?? value);
+      isFailing = false;
+    } catch (cause) {
+      const error = new ConsulError("invalid", `${messageOf(cause)}. Check ${variables.join(", ")}`);
+      if (last === undefined) throw error;
+      if (!isFailing) report(error);
+      isFailing = true;
+    }
+    return last;
+  }
+  // A burst of requests must not open the file once for each.
+  return () => (reading ??= reload().finally(() => (reading = undefined)));
+}

@@ -1,0 +1,95 @@
+/** The token and the certificates for an agent's API, for commands and the JavaScript client. */
+import { splitCertificates } from "../codec/pem.ts";
+import { parseBool } from "../go/numbers.ts";
+import type { Host } from "../ports/host.ts";
+import type { Tls, TlsOptions } from "../ports/streams.ts";
+import { fileText, toBase64, utf8 } from "../types/bytes.ts";
+import { messageOf } from "../types/errors.ts";
+
+export interface SettingSource {
+  readonly host: Pick<Host, "readFile" | "readDirectory" | "stat">;
+  readonly tls: Pick<Tls, "isPair" | "validateKeyUsage"> | undefined;
+  /** The value of a variable, or of the flag that replaces it. Empty if neither is set. */
+  setting(variable: string): string;
+  warn(message: string): void;
+  fail(reason: string): never;
+}
+
+export type ClientTlsSettings = Partial<TlsOptions> & { readonly skipVerify?: boolean };
+
+/** A token file that is not empty takes precedence, so that it can replace a wrong token. */
+export async function readToken(source: SettingSource): Promise<string> {
+  const file = source.setting("CONSUL_HTTP_TOKEN_FILE");
+  const content = file && (await readText(source, file, (reason) => source.fail(`Error loading token file: ${reason}`)));
+  return content.trim() || source.setting("CONSUL_HTTP_TOKEN");
+}
+
+/** Credentials without a colon are a user name with an empty password. */
+export function authorizationOf(source: SettingSource): { readonly authorization?: string } {
+  const credentials = source.setting("CONSUL_HTTP_AUTH");
+  if (credentials === "") return {};
+  return { authorization: `Basic ${toBase64(utf8(credentials.includes(":") ? credentials : `${credentials}:`))}` };
+}
+
+export async function readTlsSettings(source: SettingSource): Promise<ClientTlsSettings> {
+  const { setting, fail } = source;
+  const caFile = setting("CONSUL_CACERT");
+  const caPath = setting("CONSUL_CAPATH");
+  const certificate = setting("CONSUL_CLIENT_CERT");
+  const key = setting("CONSUL_CLIENT_KEY");
+  const serverName = setting("CONSUL_TLS_SERVER_NAME");
+  if ((certificate === "") !== (key === "")) fail("both client cert and client key must be provided");
+
+  const caPem: string[] = [];
+  const unusable = (reason: string): never => fail(`Error loading CA ${caFile === "" ? "Path" : "File"}: ${reason}`);
+  let files: readonly string[] = caFile === "" ? [] : [caFile];
+  if (caFile === "" && caPath !== "") {
+    if ((await source.host.stat(caPath)) === undefined) fail(`lstat ${caPath}: no such file or directory`);
+    const { listFilesRecursively } = await import("./ca-path.ts");
+    files = await listFilesRecursively(source.host, caPath).catch((error: unknown) => unusable(messageOf(error)));
+  }
+  for (const file of files) {
+    const content = await readText(source, file, unusable);
+    // An empty list would stand for the system's root CAs, which the user has not asked for.
+    caPem.push(splitCertificates(content).length > 0 ? content : unusable(`Couldn't parse PEM in: ${file}`));
+  }
+  return {
+    skipVerify: !booleanVariable(source, "CONSUL_HTTP_SSL_VERIFY", true),
+    ...(caPem.length > 0 && { caPem }),
+    ...(certificate !== "" && (await readPair(source, { certificate, key }))),
+    ...(serverName !== "" && { serverName }),
+  };
+}
+
+/** In a handshake, each runtime would report a wrong pair in other words, and without the files. */
+async function readPair(
+  source: SettingSource,
+  { certificate, key }: { readonly certificate: string; readonly key: string },
+): Promise<{ readonly certificatePem: string; readonly keyPem: string }> {
+  const { fail } = source;
+  const pair = { certificatePem: await readText(source, certificate, fail), keyPem: await readText(source, key, fail) };
+  let reason: string | undefined = "tls: private key does not match public key";
+  try {
+    if (source.tls?.isPair(pair) !== false) reason = await source.tls?.validateKeyUsage(pair.certificatePem, [], ["client"]);
+  } catch (error) {
+    reason = messageOf(error);
+  }
+  return reason === undefined ? pair : fail(`Cannot use the certificate ${certificate} with the key ${key}: ${reason}`);
+}
+
+async function readText(source: SettingSource, path: string, fail: (reason: string) => never): Promise<string> {
+  try {
+    return fileText(await source.host.readFile(path));
+  } catch (error) {
+    return fail(messageOf(error));
+  }
+}
+
+export function booleanVariable(source: SettingSource, name: string, initial: boolean): boolean {
+  const word = source.setting(name);
+  if (word === "") return initial;
+  const parsed = parseBool(word);
+  if ("value" in parsed) return parsed.value;
+  source.warn(`could not parse ${name}: error="${parsed.error}"`);
+  return initial;
+}
