@@ -8,71 +8,66 @@ import { ConsulError } from "../errors.ts";
 import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
 import type { PickContext } from "../fetch/picker.ts";
 import type { Destination } from "../fetch/sending.ts";
-import { createSocketAgent } from "../node-http/socket-agent.ts";
+import type { Http1Connection } from "../node-http/http1.ts";
+import { createPassthroughSocket, type RequestHead } from "./passthrough-socket.ts";
 
-/** Shorter than the keep-alive timeouts of servers, so that no request races with a close. */
-const idleTimeout = 1000;
 /** Such as ECONNRESET, or a code of the parser. Clients cancel with errors of their own. */
 const networkErrorCode = /^E[A-Z]+$|^HPE_/;
 
-type Connect = (destination: Destination) => Promise<Duplex>;
+interface Connections {
+  acquireHttp1(destination: Destination): Promise<Http1Connection>;
+  closeIdle(): void;
+}
 
 export class ServiceAgent extends AgentBase {
   readonly #context: PickContext;
-  readonly #connect: Connect;
+  readonly #connections: Connections;
+
+  constructor(context: PickContext, connections: Connections) {
+    super({ keepAlive: true });
+    this.#context = context;
+    this.#connections = connections;
+  }
+
   /**
    * Each connection has an agent of its own. One agent for all would connect by itself, and fail
    * the request where another instance could take it.
    */
-  readonly #idle = new Map<Duplex, { readonly key: string; readonly agent: Agent }>();
-
-  constructor(context: PickContext, connect: Connect) {
-    super({ keepAlive: true });
-    this.#context = context;
-    this.#connect = connect;
+  async connect(request: ClientRequest, options: AgentConnectOpts): Promise<Agent> {
+    const headers = Object.entries(request.getHeaders()).map(([name, value]): [string, string] => [name, `${value}`]);
+    const { call, connection } = await this.#start({ method: request.method, path: request.path, headers }, options);
+    reportEnd(request, call, connection);
+    return connection.agent;
   }
 
-  async connect(request: ClientRequest, options: AgentConnectOpts): Promise<Agent> {
+  /** Only msw and nock call this, instead of `connect`, for a request that they let through. */
+  override createConnection(options?: AgentConnectOpts): Duplex {
+    const secureEndpoint = this.isSecureEndpoint(options);
+    return createPassthroughSocket((head) => this.#start(head, { ...options, secureEndpoint } as AgentConnectOpts));
+  }
+
+  override destroy(): void {
+    this.#connections.closeIdle();
+  }
+
+  async #start({ method, path, headers }: RequestHead, options: AgentConnectOpts) {
     const { secureEndpoint, host, port } = options;
     const { ca, cert, pfx, checkServerIdentity: check = checkServerIdentity } = options as ConnectionOptions;
     if (ca || cert || pfx || check !== checkServerIdentity)
       throw new ConsulError("invalid", 'A request by service name takes no TLS options. Give createClient the option "tls"');
-    const url = serviceUrlOf(`${secureEndpoint ? "https" : "http"}://${host}:${port}`, request.path);
-    const headers = Object.entries(request.getHeaders()).map(([name, value]): [string, string] => [name, `${value}`]);
-    const call = await startCall(this.#context, { url, method: request.method, headers });
-    const agent = await call.attempt((destination) => this.#agentFor(destination));
-    reportEnd(request, call);
-    return agent;
-  }
-
-  override destroy(): void {
-    for (const socket of this.#idle.keys()) socket.destroy();
-  }
-
-  async #agentFor(destination: Destination): Promise<Agent> {
-    const { service, security, endpoint } = destination;
-    // A connection proves only the name for which it was verified.
-    const key = `${security} ${service} ${endpoint.datacenter} ${endpoint.host}`;
-    for (const [socket, idle] of this.#idle) {
-      if (idle.key !== key || !socket.writable) continue;
-      this.#idle.delete(socket);
-      return idle.agent;
-    }
-    const socket = await this.#connect(destination);
-    const expiry = setTimeout(() => this.#idle.has(socket) && socket.destroy(), idleTimeout).unref();
-    socket.once("close", () => this.#idle.delete(socket));
-    const agent = createSocketAgent(socket, () => {
-      this.#idle.set(socket, { key, agent });
-      expiry.refresh();
-    });
-    return agent;
+    const url = serviceUrlOf(`${secureEndpoint ? "https" : "http"}://${host}:${port}`, path);
+    const call = await startCall(this.#context, { url, method, headers });
+    const connection = await call.attempt((destination) => this.#connections.acquireHttp1(destination));
+    connection.socket.ref();
+    return { call, connection };
   }
 }
 
 /** Node treats "response", "upgrade" and "error" differently if nobody listens. */
-function reportEnd(request: ClientRequest, call: Call): void {
+function reportEnd(request: ClientRequest, call: Call, connection: Http1Connection): void {
   if (request.destroyed) call.report("cancelled");
   request.prependOnceListener("response", (response) => {
+    connection.updateExpiry(response);
     call.reportStatus(response.statusCode!);
     if (request.listenerCount("response") === 0) response.resume();
   });

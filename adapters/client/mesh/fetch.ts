@@ -28,7 +28,7 @@ export function createClient(options: FetchClientOptions | string = {}): NodeFet
   const { client, context, sender } = createFetchClient(options, createSocketSender, withEnvironment);
   return {
     ...client,
-    httpAgent: () => new ServiceAgent(context, sender.connect) as never,
+    httpAgent: () => new ServiceAgent(context, sender) as never,
     dispatcher: (agent) => composeDispatcher(context, agent) as never,
     registerGrpcResolver: (grpc) => registerGrpcResolver(context, grpc),
   };

@@ -1,5 +1,4 @@
 /** Sends the attempts of `proconsul/fetch` on Node, Bun and Deno. They never take a proxy. */
-import type { Socket } from "node:net";
 import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import type { ClientTlsOptions } from "../../node-api/tls.ts";
 import { pickOptions } from "../arguments.ts";
@@ -7,14 +6,16 @@ import { runDetached } from "../context.ts";
 import { unlessAborted } from "../fetch/call.ts";
 import type { Destination, Sender } from "../fetch/sending.ts";
 import type { FetchClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
-import { dial, type Route, tls } from "../node-http/dial.ts";
-import { asConnectAttempt, Pool } from "../node-http/pool.ts";
+import { type Route, tls } from "../node-http/dial.ts";
+import type { Http1Connection } from "../node-http/http1.ts";
+import { Pool } from "../node-http/pool.ts";
 import { clientRules } from "../transport.ts";
 import { createCertificateRenewal } from "./renewal.ts";
 
 export interface SocketSender extends Sender {
-  /** Opens a connection for HTTP/1.1, which the caller owns. Rejects as `send` does. */
-  connect(destination: Destination, signal?: AbortSignal): Promise<Socket>;
+  /** Reserves a connection of the pool for one request. Rejects as `send` does. */
+  acquireHttp1(destination: Destination): Promise<Http1Connection>;
+  closeIdle(): void;
 }
 
 /** Calls `onPrepared` whenever it may have started the watches that `suspend` stops. */
@@ -34,10 +35,8 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
       const send = (known: Route) => pool.send(known, path, init, timeout);
       return route instanceof Promise ? route.then(send) : send(route);
     },
-    async connect(destination, signal = new AbortController().signal) {
-      const route = await routeTo(destination, ["http/1.1"], signal);
-      return asConnectAttempt(() => dial(route, signal), signal);
-    },
+    acquireHttp1: async (destination) => pool.acquireHttp1(await routeTo(destination, ["http/1.1"])),
+    closeIdle: () => pool.closeIdle(),
     suspend() {
       renewal.suspend();
       pool.closeIdle();

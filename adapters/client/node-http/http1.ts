@@ -16,12 +16,12 @@ const keepAliveSecondsMax = 60;
 export class Http1Connection implements Connection {
   requests = 1;
   expiresAt = 0;
-  readonly #socket: Socket;
-  readonly #agent: http.Agent;
+  readonly socket: Socket;
+  readonly agent: http.Agent;
 
   constructor(socket: Socket) {
-    this.#socket = socket;
-    this.#agent = createSocketAgent(socket, () => {
+    this.socket = socket;
+    this.agent = createSocketAgent(socket, () => {
       this.requests = 0;
       socket.resume().unref();
     });
@@ -30,11 +30,11 @@ export class Http1Connection implements Connection {
   }
 
   get hasCapacity(): boolean {
-    return this.requests === 0 && this.#socket.writable && this.#socket.readable;
+    return this.requests === 0 && this.socket.writable && this.socket.readable;
   }
 
   get isClosed(): boolean {
-    return this.#socket.destroyed;
+    return this.socket.destroyed;
   }
 
   start(request: EncodedRequest, onHead: (head: ResponseHead) => void): RequestStream {
@@ -47,7 +47,7 @@ export class Http1Connection implements Connection {
       method,
       path,
       headers,
-      agent: this.#agent,
+      agent: this.agent,
       maxHeaderSize: headerBytesMax,
     };
     let outgoing: http.ClientRequest;
@@ -58,12 +58,13 @@ export class Http1Connection implements Connection {
       this.close();
       throw error;
     }
-    this.#socket.ref();
+    this.socket.ref();
+    // msw and nock replace the agent and the socket, and would never release this connection.
+    outgoing.on("socket", (used) => used !== this.socket && outgoing.on("close", () => this.close()));
     const cancel = (): void => void outgoing.destroy();
     outgoing.on("response", (message) => {
       const { statusCode: status = 0, statusMessage: statusText = "", rawHeaders } = message;
-      const seconds = /\btimeout=(\d+)/i.exec(`${message.headers["keep-alive"]}`)?.[1] ?? keepAliveSecondsDefault;
-      this.expiresAt = performance.now() + (Math.min(Number(seconds), keepAliveSecondsMax) * 1000) / 2;
+      this.updateExpiry(message);
       onHead({ request, status, statusText, rawHeaders, body: message, isComplete: () => message.complete, cancel });
     });
     // The first piece of a stream may wait for the response. `flushHeaders` would write UTF-8.
@@ -71,7 +72,12 @@ export class Http1Connection implements Connection {
     return { outgoing, cancel };
   }
 
+  updateExpiry({ headers }: http.IncomingMessage): void {
+    const seconds = /\btimeout=(\d+)/i.exec(`${headers["keep-alive"]}`)?.[1] ?? keepAliveSecondsDefault;
+    this.expiresAt = performance.now() + (Math.min(Number(seconds), keepAliveSecondsMax) * 1000) / 2;
+  }
+
   close(): void {
-    this.#socket.destroy();
+    this.socket.destroy();
   }
 }

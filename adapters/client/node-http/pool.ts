@@ -44,6 +44,12 @@ export class Pool {
     }
   }
 
+  /** Reserves a connection for one request that another HTTP client sends. Rejects as `send`. */
+  async acquireHttp1(given: Route): Promise<Http1Connection> {
+    const route: Route = { ...given, key: `http/1.1 ${given.key}`, protocol: "http/1.1" };
+    return (this.#take(route) ?? (await this.#openBefore(Infinity, route, undefined))) as Http1Connection;
+  }
+
   /** Closes the idle connections that expire before `time`. */
   closeIdle(time = Infinity): void {
     for (const [key, connections] of this.#connections) {
@@ -107,7 +113,7 @@ export class Pool {
 }
 
 /** Runs `open` outside the caller's context. Its failure proves that no request was sent. */
-export function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   return runDetached(open).catch((cause: unknown) => {
     signal?.throwIfAborted();
     throw isUnsent(cause) ? cause : new AttemptError("connect-failure", cause);

@@ -1,0 +1,66 @@
+/**
+ * msw and nock ask an agent for a socket at once, and do not show it the request. The instance
+ * depends on the request, so this socket connects when the head is written to it.
+ */
+import type { Buffer } from "node:buffer";
+import type { Socket } from "node:net";
+import { Duplex } from "node:stream";
+import type { Call } from "../fetch/call.ts";
+import type { Http1Connection } from "../node-http/http1.ts";
+
+export interface RequestHead {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: [string, string][];
+}
+
+type Start = (head: RequestHead) => Promise<{ readonly call: Call; readonly connection: Http1Connection }>;
+
+/** The socket carries one request, whose first write has the whole head. */
+export function createPassthroughSocket(start: Start): Duplex {
+  let socket: Socket | undefined;
+  let cancel: (() => void) | undefined;
+  async function connect(head: Buffer): Promise<void> {
+    const { call, connection } = await start(parseHead(head));
+    cancel = () => {
+      call.report("cancelled");
+      connection.close();
+    };
+    if (outer.destroyed) return cancel();
+    socket = connection.socket;
+    socket.once("data", (first: Buffer) => call.reportStatus(Number(first.toString("latin1").split(" ", 2)[1])));
+    socket.on("data", (chunk) => outer.push(chunk) || socket?.pause());
+    socket.on("error", (error) => {
+      call.report("reset");
+      outer.destroy(error);
+    });
+    socket.on("close", () => {
+      call.report("reset");
+      outer.push(null);
+    });
+    outer.emit("connect");
+  }
+  const outer: Duplex = new Duplex({
+    allowHalfOpen: false,
+    read: () => socket?.resume(),
+    write(chunk: Buffer, _encoding, done) {
+      if (socket) socket.write(chunk, done);
+      else connect(chunk).then(() => socket?.write(chunk, done), done);
+    },
+    destroy(error, done) {
+      cancel?.();
+      done(error);
+    },
+  });
+  return Object.assign(outer, { connecting: false, address: () => socket?.address() ?? {} });
+}
+
+function parseHead(bytes: Buffer): RequestHead {
+  const [first = "", ...lines] = bytes.toString("latin1", 0, bytes.indexOf("\r\n\r\n")).split("\r\n");
+  const [method = "", path = ""] = first.split(" ");
+  const headers = lines.map((line): [string, string] => {
+    const colon = line.indexOf(":");
+    return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()];
+  });
+  return { method, path, headers };
+}
