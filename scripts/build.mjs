@@ -78,6 +78,30 @@ for (const file of Object.keys(metafile.outputs).map((path) => resolve(path))) {
   defineRequireIfUsed(file);
   markAsBuilt(file);
 }
+// Jest, and Node before 20.19, cannot `require` an ES module. Jest also refuses `import()`.
+const commonJs = {
+  format: "cjs",
+  outExtension: { ".js": ".cjs" },
+  supported: { "dynamic-import": false },
+  lineLimit: 200,
+  banner: { js: '"use strict";' },
+};
+await build({
+  ...portable,
+  ...commonJs,
+  entryPoints: ["client", "fetch"].map((name) => join(outdir, `${name}.mjs`)),
+  minify: true,
+});
+await build({
+  ...portable,
+  ...commonJs,
+  entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
+  platform: "node",
+  // Only `createRequire` gets it, which also takes a path.
+  define: { "import.meta.url": "__filename" },
+  minifySyntax: true,
+  minifyWhitespace: true,
+});
 const nodeFlags = ["adapters/node/launcher/node-flags.ts"];
 await build({ ...common, entryPoints: nodeFlags, outdir, splitting: false, banner: {} });
 await build({

@@ -1,6 +1,6 @@
 // Creates the npm package from dist/, which has everything that the program needs, and from the
 // types of its exports. Prints the path of the package.
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
@@ -44,8 +44,9 @@ function copyTypes(file, seen = new Set()) {
 /**
  * Returns the conditions of one entry point, and writes the files that they name. `import` and
  * `require` share the code and the declarations, so that each class exists once. The code is ESM,
- * which `require` loads from Node 20.19 and 22.12 on. The declarations are CommonJS, because
- * TypeScript lets ESM import those under every `module` setting, but not the reverse.
+ * which `require` loads from Node 20.19 and 22.12 on; only the client has builds in CommonJS. The
+ * declarations are CommonJS, because TypeScript lets ESM import those under every `module` setting,
+ * but not the reverse.
  */
 function writeEntry({ types: source, ...modules }) {
   const types = source.replace(/^\.\/(.*)\.ts$/, "./types/$1");
@@ -53,6 +54,7 @@ function writeEntry({ types: source, ...modules }) {
   const required = { types: `${types}.d.ts` };
   for (const [condition, file] of Object.entries(modules)) {
     required[condition] = file.replace(/\.mjs$/, ".cjs");
+    if (existsSync(join(out, required[condition]))) continue;
     writeFileSync(join(out, required[condition]), `module.exports = require("./${basename(file)}");\n`);
   }
   return { require: required, default: { types: `${types}.d.mts`, ...modules } };

@@ -1,3 +1,5 @@
+const brand = Symbol.for("proconsul.ConsulError");
+
 /** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {
   override readonly name = "ConsulError";
@@ -18,6 +20,14 @@ export class ConsulError extends Error {
     Object.assign(this, { code }, details);
   }
 }
+
+// `import` and `require` each load a class of their own, and `instanceof` must hold for both.
+Object.defineProperty(ConsulError.prototype, brand, { value: true });
+Object.defineProperty(ConsulError, Symbol.hasInstance, {
+  value(this: typeof ConsulError, value: object): boolean {
+    return this === ConsulError ? brand in Object(value) : Object.prototype.isPrototypeOf.call(this.prototype, value);
+  },
+});
 
 /** Says whether a later attempt, or another agent, may succeed. */
 export function isTemporary(error: unknown): boolean {

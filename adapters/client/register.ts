@@ -1,5 +1,6 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 import { runDetached } from "./context.ts";
+import { isError } from "../../core/types/errors.ts";
 import { parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
 import type { ConsulError } from "./errors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
@@ -123,7 +124,7 @@ async function healthOf(check?: () => unknown): Promise<Health> {
     if (result === "warning" || result === "critical") return { Status: result };
     // A Response has `ok`.
     const { ok = result, status = result } = Object(result);
-    if (result === undefined || (ok && !(result instanceof Error))) return { Status: "passing" };
+    if (result === undefined || (ok && !isError(result))) return { Status: "passing" };
     return { Status: "critical", Output: `${status}` };
   } catch (error) {
     return { Status: "critical", Output: `${error}` };

@@ -1,5 +1,6 @@
 /** Runs the shutdown at a request to stop, while a client has a registration, server or lock. */
 import { type Lifecycle, shutDown } from "./shutdown.ts";
+import { singleton } from "./singleton.ts";
 import { countOwnListeners, duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
 
 /** Those that a shell reports. Raising the signal again instead would not end PID 1. */
@@ -10,8 +11,10 @@ const lifecycles = new Set<Lifecycle>();
 let current: { readonly began: number; readonly closing: Promise<void>; isUnhandled: boolean } | undefined;
 let removers: (() => void)[] = [];
 
-/** The `onChange` of a life cycle. */
-export function updateSignalListeners(lifecycle: Lifecycle): void {
+/** The `onChange` of a life cycle. All copies use one, so their clients take each step together. */
+export const updateSignalListeners: (lifecycle: Lifecycle) => void = singleton("signals", updateListeners);
+
+function updateListeners(lifecycle: Lifecycle): void {
   const wasListening = lifecycles.size > 0;
   const needsShutdown = [...lifecycle.participants].some((each) => each.deregister ?? each.drain ?? each.abort);
   if (needsShutdown && lifecycle.options.signals !== false) {
@@ -38,7 +41,7 @@ async function onSignal(name: string): Promise<void> {
   current = { began: performance.now(), closing: shutDown(lifecycles), isUnhandled };
   for (const lifecycle of lifecycles) lifecycle.closing = current.closing;
   await current.closing;
-  // Of several copies of this package, the last one to finish ends the process.
+  // Of several releases of this package, the last one to finish ends the process.
   if (current.isUnhandled) for (const remove of removers) remove();
   if (current.isUnhandled && countOwnListeners(name) === 0) exit();
   current = undefined;

@@ -16,6 +16,7 @@ import {
   oneOf,
   type Rule,
   rule,
+  typeOf,
 } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
@@ -92,7 +93,7 @@ export interface RequestOptions extends WatchOptions {
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
 export const encodeBody: Rule<NonNullable<RequestInit["body"]>> = (value, name) => {
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer || value instanceof Blob) return value as BodyInit;
+  if (ArrayBuffer.isView(value) || typeOf(value) === "ArrayBuffer" || value instanceof Blob) return value as BodyInit;
   return (typeof value === "string" ? string : json)(value, name);
 };
 

@@ -95,13 +95,18 @@ export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`);
 }
 
+/** Also knows the errors of another realm. Under Jest, all errors of Node's modules are such. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || /^\[object (Error|DOMException)]$/.test(Object.prototype.toString.call(value));
+}
+
 /**
  * The text of anything that was thrown. Some errors of platforms have no text of their own, but a
  * cause that has one.
  */
 export function messageOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.message === "" && error.cause instanceof Error ? error.cause.message : error.message;
+  if (!isError(error)) return String(error);
+  return error.message === "" && isError(error.cause) ? error.cause.message : error.message;
 }
 
 /** Ends a stream that has done its work. It is made once, because a stack trace is costly. */

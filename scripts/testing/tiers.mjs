@@ -56,8 +56,8 @@ const rows = [
   { files: /^clusters\//, once: "all" },
   { files: /^program\/client-shutdown$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
-  // It starts all three runtimes itself.
-  { files: /^program\/client-network$/, once: "all", only: "node" },
+  // These start all three runtimes themselves.
+  { files: /^program\/client-(?:network|environment)$/, once: "all", only: "node" },
   { files: /^program\/(?:memory|memory-limit|hostile-peers|large-lists)$/, once: "long", everywhere: "long" },
   // The turns of the event loop can be measured only on Node.
   { files: /^program\/(?:pipelined|large-pool)$/, once: "all", only: "node" },

@@ -267,7 +267,9 @@ describe("the graceful shutdown of the client", () => {
         return lead(signal).catch(() => new Promise((done) => setTimeout(done, 1500)));
       });`,
     "a listener that raises it again": `process.once("SIGTERM", () => process.emit("SIGTERM", "SIGTERM")); await consul.lock(name, lead);`,
-    "two copies of the package": `await (await import("${root}/dist/fetch.mjs")).createClient(options).register({ name });
+    "two releases of the package": `import fs from "node:fs";
+      fs.writeFileSync("other.mjs", fs.readFileSync("${root}/dist/fetch.mjs", "utf8").replaceAll("proconsul@", "other@"));
+      await (await import(process.cwd() + "/other.mjs")).createClient(options).register({ name });
       await consul.lock(name, lead).catch(() => {});`,
   }))
     it(`SIGTERM releases the lock and ends a process with ${subject}`, async () => {
@@ -276,6 +278,16 @@ describe("the graceful shutdown of the client", () => {
       program.kill();
       assert.deepEqual([await program.ended(), await program.isLocked()], [[143, "leading", "aborted"], false]);
     });
+
+  it("SIGTERM runs one shutdown for the clients of import and of require, so a lock outlasts the drain", async () => {
+    const program = start(`import { createRequire } from "node:module";
+      const required = createRequire(import.meta.url)("${root}/dist/client-mesh.cjs");
+      await consul.register(listen().on("close", () => console.log("drained")), { name });
+      await required.createClient(options).lock(name, lead);`);
+    await program.said("leading");
+    program.kill();
+    assert.deepEqual([await program.ended(), await program.isLocked()], [[143, "leading", "drained", "aborted"], false]);
+  });
 
   // On Bun, disconnect() closes no server.
   if (runtime !== "bun")

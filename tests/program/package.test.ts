@@ -254,6 +254,21 @@ console.log(typeof createRendezvous);`;
     assert.equal(stdout, "stored\n", stderr);
   });
 
+  it("the npm package's client loads as real CommonJS, and instanceof holds for the errors of both forms", async () => {
+    const source = `Promise.all(["proconsul/client", "proconsul/fetch"].flatMap((name) => [require(name), import(name)])).then(async (forms) => {
+  const errors = await Promise.all(forms.map((form) => form.createClient().kv.get("").catch((error) => error)));
+  class Own extends forms[0].ConsulError {}
+  const classes = [...forms.map((form) => form.ConsulError), Own];
+  console.log(classes.map((type) => [...errors, new Own(), new Error(), null].filter((error) => error instanceof type).length).join());
+});`;
+    writeFileSync(join(app, "forms.cjs"), source);
+    const asOldNode = process.features.require_module ? ["--no-experimental-require-module"] : [];
+    for (const flags of runtime === "node" ? [asOldNode, [...asOldNode, "--conditions=browser"]] : [[]]) {
+      const { stdout, stderr } = await start(program, ...flags, "forms.cjs");
+      assert.equal(stdout, "5,5,5,5,1\n", stderr);
+    }
+  });
+
   for (const format of ["cjs", "esm"] as const)
     it(`the npm package works in an esbuild ${format} bundle without node_modules`, async () => {
       const outfile = join(temporaryFolder(), format === "cjs" ? "app.cjs" : "app.mjs");

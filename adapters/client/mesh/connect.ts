@@ -53,7 +53,7 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
       return await sendToFirstReachable(await unlessAborted(joined.mesh.find(destination), init.signal ?? undefined), url, init);
     } catch (error) {
       init.signal?.throwIfAborted();
-      throw error instanceof TypeError ? error : toConsulError(`The call of "${name}" failed`, error);
+      throw Object(error).name === "TypeError" ? error : toConsulError(`The call of "${name}" failed`, error);
     }
   };
   return { fetch, close, [Symbol.asyncDispose]: close };

@@ -6,6 +6,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
 import { AttemptError } from "../fetch/sending.ts";
+import { singleton } from "../singleton.ts";
 import { abortable } from "../waiting.ts";
 import { clock, type Route, tls } from "./dial.ts";
 import { Pool } from "./pool.ts";
@@ -20,7 +21,7 @@ const requestsMax = 16;
 /** Blocking queries would hold their place. Heartbeats and a shutdown must not wait. */
 const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
 /** By agent, in order. The first `requestsMax` run, and `timeout` bounds the wait of the rest. */
-const queues = new Map<string, Set<() => void>>();
+const queues = singleton("queues", new Map<string, Set<() => void>>());
 
 interface AgentAccess {
   readonly proxies: ProxySelector;
