@@ -25,7 +25,7 @@ export const clientFlags = {
     placeholder: "path",
     env: "CONSUL_HTTP_TOKEN_FILE",
     group: "connection",
-    help: "File that holds the ACL token. Wins over -token.",
+    help: "File that holds the ACL token. The flag wins over -token.",
   },
   "ca-file": {
     kind: "string",

@@ -73,10 +73,10 @@ export async function clientSettings(
   const fail = (reason: string): never => {
     throw new CommandError(`${attempted}: ${reason}`);
   };
-  const setting = (variable: string): string => {
-    const flag = flagByVariable[variable];
-    return (flag && given.has(flag) && String(flags[flag])) || (context.host.env[variable] ?? "");
-  };
+  const flag = (name?: keyof SharedFlagValues): string => (name && given.has(name) ? String(flags[name]) : "");
+  const env = (name: string): string =>
+    name === "CONSUL_HTTP_TOKEN_FILE" && flag("token") ? "" : (context.host.env[name] ?? "");
+  const setting = (variable: string): string => flag(flagByVariable[variable]) || env(variable);
   const warn = (message: string) => printError(context, `[WARN]  consul-api: ${message}`);
   const source: SettingSource = { host: context.host, tls: context.tls, setting, warn, fail };
 
