@@ -14,7 +14,7 @@ const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
-    ["core/time", "core/schema", "core/types/rules.ts"],
+    ["core/time", "core/schema"],
     ["core/dns", "core/hcl", "core/connect"],
     ["core/connect/mesh"],
   ],

@@ -169,7 +169,7 @@ export function agentUrlsOf(options: ClientOptions, urlOfSocket?: (scheme: strin
   );
 }
 
-/** On Node, Bun and Deno, node-http/environment.ts has already turned the variables into options. */
+/** On Node, Bun and Deno, mesh/environment.ts has already turned the variables into options. */
 function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): void {
   const env = environmentOf(options);
   const refuse = (variable: string, option: "token" | "fetch"): void => {

@@ -294,7 +294,7 @@ async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] 
     node = "",
     service = "",
     ...where
-  } = parseOptions<typeof of>("since", { ...whereRules, node: string, service: string }, of);
+  } = parseOptions<typeof of>({ ...whereRules, node: string, service: string }, of, "since");
   return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).result;
 }
 

@@ -9,7 +9,7 @@ import {
   readTlsSettings,
   readToken,
   type SettingSource,
-} from "../../core/config/client-credentials.ts";
+} from "../../core/api/client-credentials.ts";
 import { printError, CommandError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { ClientOptions } from "../../adapters/client/client.ts";
-import { withEnvironment } from "../../adapters/client/node-http/environment.ts";
+import { withEnvironment } from "../../adapters/client/mesh/environment.ts";
 import { assert, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 

@@ -3,7 +3,7 @@ import { after, before } from "node:test";
 import { Hono } from "hono";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { HttpServer } from "../../adapters/client/mesh/fetch.ts";
-import { createMembership } from "../../adapters/client/mesh/membership.ts";
+import { createCertificateRenewal } from "../../adapters/client/mesh/renewal.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -186,22 +186,22 @@ describe("proconsul/fetch", () => {
     assert.deepEqual(new Set(await Promise.all(names.map((name) => site.said(`http://${name}/`)))), new Set(["many"]));
   });
 
-  it("createMembership() keeps watching certificates when a request from before rest() fails late", async () => {
+  it("createCertificateRenewal() keeps watching certificates when a request from before suspend() fails late", async () => {
     const requests = countRequests();
     let fail: ((error: Error) => void) | undefined;
-    const sender = createMembership("late", {
+    const sender = createCertificateRenewal("late", {
       address: agent.url!,
       timeout: waitLimit,
       fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),
     });
     const overtaken = sender.prepare();
     await waitFor(async () => fail, Boolean);
-    sender.rest();
+    sender.suspend();
     await sender.prepare();
     fail!(new Error("lost"));
     await overtaken;
     await fetch(`${agent.url}/v1/status/leader`).then((response) => response.text());
-    await waitFor(async () => requests.open >= 2, Boolean).finally(sender.rest);
+    await waitFor(async () => requests.open >= 2, Boolean).finally(sender.suspend);
   });
 
   for (const enabled of [true, false])

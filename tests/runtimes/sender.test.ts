@@ -347,7 +347,7 @@ describe("the sender before unusual servers", () => {
   it("A connection does not keep the async context of the call that opened it", async () => {
     using site = await listen(rawServer((socket) => socket.write("a")));
     const context = new AsyncLocalStorage();
-    const socket = await context.run("first", () => site.sender.connect(site.destination));
+    const { socket } = await context.run("first", () => site.sender.acquireHttp1(site.destination));
     assert.equal(await new Promise((resolve) => socket.on("data", () => resolve(context.getStore())).write("a")), undefined);
   });
 

@@ -5,7 +5,7 @@ import type { FetchClient, FetchClientOptions } from "../fetch/types.ts";
 import { registerGrpcResolver } from "../integrations/grpc.ts";
 import { ServiceAgent } from "../integrations/http-agent.ts";
 import { composeDispatcher } from "../integrations/undici.ts";
-import { withEnvironment } from "../node-http/environment.ts";
+import { withEnvironment } from "./environment.ts";
 import { createSocketSender } from "./sender.ts";
 
 export { ConsulError } from "../errors.ts";

@@ -8,7 +8,7 @@ import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
-import { withEnvironment } from "../node-http/environment.ts";
+import { withEnvironment } from "./environment.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";

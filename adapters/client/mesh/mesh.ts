@@ -10,7 +10,7 @@
  * These files are loaded at the first call. types.ts has all that a user sees.
  */
 import { type Client, createClientParts } from "../create.ts";
-import { withEnvironment } from "../node-http/environment.ts";
+import { withEnvironment } from "./environment.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";

@@ -1,6 +1,6 @@
 /** Requests to agents. They take a proxy exactly where those of Consul's own client would. */
-import type { ClientTlsSettings } from "../../../core/config/client-credentials.ts";
 import type { ProxySelector } from "../../../core/go/http-proxy.ts";
+import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toBase64, utf8 } from "../../../core/types/bytes.ts";
@@ -30,7 +30,7 @@ interface AgentAccess {
   readonly headers: Readonly<Record<string, string>>;
   /** Only clients with the same key share their connections of TLS. */
   readonly tlsKey: string;
-  readTls(): Promise<ClientTlsSettings>;
+  readTls(): Promise<HttpClientRequest["tls"]>;
 }
 
 type AgentRoute = Route & { readonly isForProxy: boolean };

@@ -1,13 +1,13 @@
 /** Turns the variables of the command line into options of the client. */
 import { readdir, readFile, stat } from "node:fs/promises";
-import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/config/client-credentials.ts";
+import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/api/client-credentials.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { grantedEnvironment } from "../../node-api/permissions.ts";
 import { ConsulError } from "../errors.ts";
 import { agentUrlsOf, certificateVariables, type ClientOptions, warnOnConsole } from "../transport.ts";
-import { createAgentFetch } from "./agent-fetch.ts";
-import { tls } from "./dial.ts";
+import { createAgentFetch } from "../node-http/agent-fetch.ts";
+import { tls } from "../node-http/dial.ts";
 
 /** They are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
 const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];

@@ -45,7 +45,7 @@ export async function readTlsSettings(source: SettingSource): Promise<ClientTlsS
   let files: readonly string[] = caFile === "" ? [] : [caFile];
   if (caFile === "" && caPath !== "") {
     if ((await source.host.stat(caPath)) === undefined) fail(`lstat ${caPath}: no such file or directory`);
-    const { listFilesRecursively } = await import("./ca-path.ts");
+    const { listFilesRecursively } = await import("../config/ca-path.ts");
     files = await listFilesRecursively(source.host, caPath).catch((error: unknown) => unusable(messageOf(error)));
   }
   for (const file of files) {
