@@ -1,5 +1,6 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 import { runDetached } from "./context.ts";
+import { isError } from "../../core/types/errors.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
 import { createOwner, findPredecessors, type Listing, type Owner, removeInstance, stopPredecessor } from "./predecessors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
@@ -181,9 +182,7 @@ async function healthOf(check?: () => unknown): Promise<Health> {
     if (result === "warning" || result === "critical") return { Status: result };
     // A Response has `ok`.
     const { ok = result, status = result } = Object(result);
-    // Under Jest and node:vm, an error can be of another realm.
-    const isError = result instanceof Error || /Error|DOMException/.test(Object.prototype.toString.call(result));
-    if (result === undefined || (ok && !isError)) return { Status: "passing" };
+    if (result === undefined || (ok && !isError(result))) return { Status: "passing" };
     return { Status: "critical", Output: `${status}` };
   } catch (error) {
     return { Status: "critical", Output: `${error}` };

@@ -42,7 +42,7 @@ async function listen(server: net.Server, fields: Partial<Destination> = {}, add
     send,
     read: async (init?: RequestInit, path?: string) => (await send(init, path)).text(),
     [Symbol.dispose]() {
-      sender.rest();
+      sender.suspend();
       server.close();
       for (const socket of sockets) socket.destroy();
     },
@@ -347,7 +347,7 @@ describe("the sender before unusual servers", () => {
   it("A connection does not keep the async context of the call that opened it", async () => {
     using site = await listen(rawServer((socket) => socket.write("a")));
     const context = new AsyncLocalStorage();
-    const socket = await context.run("first", () => site.sender.connect(site.destination));
+    const { socket } = await context.run("first", () => site.sender.acquireHttp1(site.destination));
     assert.equal(await new Promise((resolve) => socket.on("data", () => resolve(context.getStore())).write("a")), undefined);
   });
 
@@ -380,7 +380,7 @@ describe("the sender before unusual servers", () => {
       let arrivals = 0;
       using site = await listenWithFrames((id) => [++arrivals === 2 ? status200(id, flag.endStream) : refuse(id)]);
       assert.equal(await site.read(post("a")), "");
-      site.sender.rest();
+      site.sender.suspend();
       await assert.rejects(site.send(post("a")), { outcome: "connect-failure" });
       await assert.rejects(site.send(post(new Blob(["a"]).stream())), { outcome: "reset" });
     });

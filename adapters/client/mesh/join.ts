@@ -8,7 +8,7 @@ import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
-import { fetchFromAgent } from "../node-http/agent-fetch.ts";
+import { withEnvironment } from "./environment.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
@@ -17,7 +17,7 @@ import type { FullRuntime } from "../../node-api/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
 import type { ConsulClientOption } from "./types.ts";
 
-export interface MeshMembership {
+export interface MeshContext {
   readonly mesh: ConnectService;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
@@ -30,10 +30,10 @@ export const consulRules: Rules<ConsulClientOption> = {
   consul: (value, name) => (typeof value === "string" ? nonEmpty : optionsOf(clientRules))(value, name),
 };
 
-export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshMembership> {
+export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
   const { transport, lifecycle } = createClientParts(
-    { fetch: fetchFromAgent, ...parseClientOptions(clientRules, consul) },
+    withEnvironment(parseClientOptions(clientRules, consul)),
     updateSignalListeners,
   );
   // Bun differs from Node only in ports that are not used here.
