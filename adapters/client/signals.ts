@@ -15,6 +15,8 @@ let removers: (() => void)[] = [];
 export const updateSignalListeners: (lifecycle: Lifecycle) => void = singleton("signals", updateListeners);
 
 function updateListeners(lifecycle: Lifecycle): void {
+  // Signals belong to the main thread. In a worker, even reading `process.connected` can throw.
+  if (globalThis.process?.getBuiltinModule?.("node:worker_threads")?.isMainThread === false) return;
   const wasListening = lifecycles.size > 0;
   const needsShutdown = [...lifecycle.participants].some((each) => each.deregister ?? each.drain ?? each.abort);
   if (needsShutdown && lifecycle.options.signals !== false) {
