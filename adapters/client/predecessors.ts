@@ -2,6 +2,7 @@
 import { type Definition, processTag } from "./definition.ts";
 import type { ConsulError } from "./errors.ts";
 import { bindLoopbackPort, isLoopbackPortFree, networkId } from "./liveness.ts";
+import { singleton } from "./singleton.ts";
 import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
 
 /** Has the tag of the process, a serial number, the loopback port and the network's ID. */
@@ -11,9 +12,7 @@ const otherAgentTimeout = 1000;
 let serial = 0;
 
 /** Stops the registrations of this thread, by marker. A hot reload evaluates this module again. */
-const stoppersKey = Symbol.for("proconsul.registrations");
-const shared = globalThis as { [stoppersKey]?: Map<string, () => Promise<unknown>> };
-const stoppers = () => (shared[stoppersKey] ??= new Map());
+const stoppers = singleton("registrations", new Map<string, () => Promise<unknown>>());
 
 /** The identity of one registration. */
 export interface Owner {
@@ -40,8 +39,8 @@ export async function createOwner(stop: () => Promise<unknown>): Promise<Owner> 
   const loopbackPort = socket?.address().port;
   const network = networkId();
   const marker = `proconsul(${[processTag, serial++, loopbackPort, network]})`;
-  stoppers().set(marker, stop);
-  return { marker, network, loopbackPort, release: () => void (stoppers().delete(marker) && socket?.close()) };
+  stoppers.set(marker, stop);
+  return { marker, network, loopbackPort, release: () => void (stoppers.delete(marker) && socket?.close()) };
 }
 
 /** An instance with an address may have moved to any agent of the client. */
@@ -75,7 +74,7 @@ async function findAt(transport: Transport, agent: string, own: Definition, owne
     // The loopback port of another network looks free. There, only the address shows a restart.
     const isCandidate = network && network === owner.network ? hasPort || (hasName && !hasChosenId) : hasPort && isEqual;
     const port = Number(loopbackPort);
-    const isReplaced = stoppers().has(marker)
+    const isReplaced = stoppers.has(marker)
       ? id === own.id || (isEqual && tag !== processTag)
       : isCandidate && port > 0 && (port === owner.loopbackPort || (await isLoopbackPortFree(port)));
     if (isReplaced) found.push({ agent, id, marker, hasChosenId });
@@ -85,7 +84,7 @@ async function findAt(transport: Transport, agent: string, own: Definition, owne
 
 /** Ends the heartbeats of a predecessor in this thread, which would bring its instance back. */
 export async function stopPredecessor({ marker }: Listing): Promise<void> {
-  await stoppers().get(marker)?.();
+  await stoppers.get(marker)?.();
 }
 
 /** Leaves the instance if a successor has taken over its ID. */

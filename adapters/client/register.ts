@@ -65,7 +65,10 @@ export async function register(
   const untrack = joinShutdown(transport, lifecycle, { name, id, server }, leaveOnce);
   const deregister = () => leaveOnce().then(untrack);
   // The successor removes the instance, or takes over its ID.
-  const onReplaced = () => (leaving ??= stopReporting()).then(untrack, untrack);
+  function onReplaced(): Promise<void> {
+    leaving ??= stopReporting();
+    return leaving.then(untrack, untrack);
+  }
 
   const health = await healthOf(check);
   if (signal.aborted) return rejectAsClosed(lifecycle);

@@ -1,6 +1,7 @@
 /** The steps of the shutdown for each kind of server, and the methods that start it. */
 import type { ServerResponse } from "node:http";
 import { addParticipant, closeClient, type Lifecycle, shutDown } from "../shutdown.ts";
+import { singleton } from "../singleton.ts";
 
 /** Node does not close a connection that becomes idle after `close()`. */
 const idleSweepInterval = 50;
@@ -33,15 +34,11 @@ interface ManagedServer {
   attach(lifecycle: Lifecycle): () => void;
 }
 
-/**
- * A server can be registered several times, but its methods must be replaced only once. That
- * includes other copies of this module, such as those of a hot reload.
- */
-const managedKey = Symbol.for("proconsul.managedServer");
-const managedOf = (server: object = {}): ManagedServer | undefined => Reflect.get(server, managedKey);
+/** A server can be registered several times, but its methods must be replaced only once. */
+const managedServers = singleton("servers", new WeakMap<object, ManagedServer>());
 
 export function manageServer(server: StoppableServer): ManagedServer {
-  const known = managedOf(server);
+  const known = managedServers.get(server);
   if (known) return known;
   const owners = new Set<Lifecycle>();
   let closing: Promise<unknown> | undefined;
@@ -78,14 +75,14 @@ export function manageServer(server: StoppableServer): ManagedServer {
     managed.isClosing = false;
   });
   Object.assign(server, { [Symbol.asyncDispose]: managed.close });
-  Object.defineProperty(server, managedKey, { value: managed });
+  managedServers.set(server, managed);
   return managed;
 }
 
 /** The client closes with the last of its registrations. */
 function closeServer(lifecycle: Lifecycle, server: object): Promise<void> {
   const registrations = [...lifecycle.participants].filter((each) => each.deregister);
-  const isLast = registrations.length > 0 && registrations.every((each) => managedOf(each.server)?.isClosing);
+  const isLast = registrations.length > 0 && registrations.every((each) => managedServers.get(each.server!)?.isClosing);
   return isLast || lifecycle.closing ? closeClient(lifecycle) : shutDown([lifecycle], server);
 }
 

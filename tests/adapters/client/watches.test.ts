@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { BlockingQueryCache } from "../../../adapters/client/fetch/watches.ts";
-import { fetchFromAgent } from "../../../adapters/client/node-http/agent-fetch.ts";
+import { withEnvironment } from "../../../adapters/client/mesh/environment.ts";
 import { type ClientOptions, createTransport } from "../../../adapters/client/transport.ts";
 import { assert, type Cleanup, describe, itWithCleanup } from "../../support/harness.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
@@ -38,6 +38,7 @@ describe("BlockingQueryCache", () => {
     await once(server, "listening");
     let attempts = 0;
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    const fetchFromAgent = withEnvironment<ClientOptions>({ address: url }).fetch!;
     assert.equal(
       await openCache(test, async (_, init) => (attempts++ < 2 ? fetchFromAgent(url, init) : respond("room")))(),
       "room",
