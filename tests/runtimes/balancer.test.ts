@@ -103,15 +103,14 @@ describe("the balancer of proconsul/fetch", () => {
     assert.deepEqual(retries.messages, []);
   });
 
-  it("consul.fetch rejects options that it would not follow, and takes a Request in their place", async () => {
+  it("consul.fetch rejects wrong values of known options, and takes a Request in their place", async () => {
     using site = createSite(agent.url!);
     await site.start("echo", "echo", {}, (request, response) => request.pipe(response));
-    await assert.rejects(site.said("http://echo/", { timeout: 1 } as never), /nearest is "requestTimeout"/);
     for (const init of [
-      { json: {} },
+      { requestTimeout: "10" },
       { method: "POST", body: { a: 1 } },
       { signal: new AbortController() },
-      { redirect: "follow" },
+      { redirect: "never" },
       "POST",
     ])
       assert.equal(await codeOf(site.said("http://echo/", init as never)), "invalid", JSON.stringify(init));

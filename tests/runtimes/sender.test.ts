@@ -6,7 +6,8 @@ import http2 from "node:http2";
 import https from "node:https";
 import net, { type AddressInfo, type Socket } from "node:net";
 import { brotliCompressSync, gzipSync } from "node:zlib";
-import { type Destination, toRequestInit } from "../../adapters/client/fetch/sending.ts";
+import { toRequestInit } from "../../adapters/client/fetch/request-init.ts";
+import type { Destination } from "../../adapters/client/fetch/sending.ts";
 import type { InstanceTlsOptions } from "../../adapters/client/fetch/types.ts";
 import { createClient } from "../../adapters/client/mesh/fetch.ts";
 import { createSocketSender } from "../../adapters/client/mesh/sender.ts";
@@ -117,7 +118,6 @@ for (const [protocol, start] of Object.entries(protocols))
       const seen = headersSeen(response);
       const names = Object.keys(seen).filter((name) => !/^(:|host|connection|transfer-encoding)/.test(name));
       assert.deepEqual([seen.host ?? seen[":authority"], seen.cookie, names.sort()], ["shop", "b=é", ["cookie", "user-agent"]]);
-      assert.match(response.url, /^https?:\/\/127.0.0.1:\d+\/a\?b$/);
       assert.equal(await response.text(), "a");
     });
 

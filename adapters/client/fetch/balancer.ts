@@ -167,7 +167,7 @@ let source: string | undefined;
 /** The values that the hash policies name. Undefined if the request has none of them. */
 export function hashKeyOf(
   balancer: LoadBalancer | undefined,
-  url: URL,
+  url: Pick<URL, "searchParams">,
   given: RequestInit["headers"] | undefined,
 ): string | undefined {
   if (!balancer?.HashPolicies) return undefined;

@@ -21,12 +21,15 @@ export interface CallRequest extends RoutedRequest {
   readonly signal?: AbortSignal | undefined;
   /** It can be sent again even if it may have arrived. */
   readonly isRepeatable?: boolean;
+  /** The `host` of the instance that a redirect has named. */
+  readonly preferred?: string | undefined;
 }
 
 export class Call {
   readonly request: CallRequest;
   readonly plan: RoutePlan;
   readonly tried: Endpoint[] = [];
+  readonly preferred: string | undefined;
   readonly #context: PickContext;
   readonly #timeout: number;
   #deadline = Infinity;
@@ -40,6 +43,7 @@ export class Call {
     this.#context = context;
     this.request = request;
     this.plan = plan;
+    this.preferred = request.preferred;
     this.#timeout = timeout;
   }
 
@@ -156,7 +160,7 @@ export class Call {
 /** Follows the discovery chain of the service that the URL names. */
 export async function route({ discovery }: PickContext, request: CallRequest): Promise<RoutePlan> {
   request.signal?.throwIfAborted();
-  return (await unlessAborted(discovery.router(request.url.hostname), request.signal))(request);
+  return (await unlessAborted(discovery.router(request.url.service), request.signal))(request);
 }
 
 /** For the clients of other packages, which have their own requests and timeouts. */
@@ -165,24 +169,12 @@ export async function startCall(context: PickContext, request: CallRequest): Pro
   if (plan.path === undefined && plan.changes.length === 0) return new Call(context, request, plan, 0);
   throw new ConsulError(
     "invalid",
-    `The route of "${request.url.hostname}" changes the path or headers. Call it with consul.fetch`,
+    `The route of "${request.url.service}" changes the path or headers. Call it with consul.fetch`,
   );
 }
 
 export function isIdempotent(method: string): boolean {
   return idempotentMethods.has(method);
-}
-
-/** `path` is appended, and not resolved: "//other/" must stay a path. */
-export function serviceUrlOf(input: string | URL, path?: string): URL {
-  if (path !== undefined) return new URL(`${serviceUrlOf(input).origin}/${path.replace(/^\//, "")}`);
-  try {
-    const url = new URL(input);
-    if ((url.protocol === "http:" || url.protocol === "https:") && !url.port && !url.username && !url.password) return url;
-  } catch {
-    // The error below does not quote the URL, which may hold a secret.
-  }
-  throw new ConsulError("invalid", 'The URL of a call must look like "http://SERVICE/path", without port or credentials');
 }
 
 export function unlessAborted<Result>(

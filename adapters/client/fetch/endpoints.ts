@@ -6,8 +6,9 @@ import type { Transport } from "../transport.ts";
 import { backOff, linkedAbortController } from "../waiting.ts";
 import { abortableWatch, type Watch } from "../watch.ts";
 import { type Endpoint, type Outcome, outcomes } from "./balancer.ts";
-import { type CallRequest, route, serviceUrlOf, unlessAborted } from "./call.ts";
+import { type CallRequest, route, unlessAborted } from "./call.ts";
 import { pick, type PickContext, type PickRequest, type PickResult, refuseMutualTls, reportOutcome } from "./picker.ts";
+import { serviceUrlOf } from "./service-url.ts";
 import type { EndpointOptions, ServiceEndpoint } from "./types.ts";
 import type { BlockingQueryCache } from "./watches.ts";
 
@@ -63,9 +64,8 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
 }
 
 function requestOf(service: string, options: EndpointOptions | undefined): CallRequest {
-  if (/[^\w.-]/.test(parseArgument(nonEmpty, service, "service")))
-    throw new ConsulError("invalid", 'service must be the name of a service, such as "postgres"');
-  return { ...parseOptions(endpointRules, options), url: serviceUrlOf(`http://${service}`), method: "GET" };
+  const host = encodeURIComponent(parseArgument(nonEmpty, service, "service"));
+  return { ...parseOptions(endpointRules, options), url: serviceUrlOf(`http://${host}`), method: "GET" };
 }
 
 async function pickFor(

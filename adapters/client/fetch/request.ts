@@ -1,75 +1,112 @@
-/** `consul.fetch`: one HTTP request to a service. */
-import { abortSignal, nonEmpty, oneOf, rule, type Rules, timeLimit, typeOf } from "../../../core/types/rules.ts";
-import { parseOptions } from "../arguments.ts";
-import { Call, isIdempotent, route, serviceUrlOf } from "./call.ts";
-import type { PickContext } from "./picker.ts";
+/** `consul.fetch`: an HTTP request to a service, and the redirects that follow it. */
+import { timeLimit } from "../../../core/types/rules.ts";
+import { parseArgument } from "../arguments.ts";
+import { ConsulError } from "../errors.ts";
+import { isReplayable } from "./body.ts";
+import { Call, isIdempotent, route } from "./call.ts";
+import type { PickContext, PickResult } from "./picker.ts";
+import { type Hop, isRedirect, nextHop, redirectedInit, rewriteLocation } from "./redirect.ts";
+import { hrefOf, toRequestInit } from "./request-init.ts";
+import { verifyIntegrity, withFields, withHeaders } from "./response.ts";
 import { applyHeaderModifiers, type RoutePlan } from "./routing.ts";
-import { isReplayable, type Sender, toRequestInit } from "./sending.ts";
+import { AttemptError, type Sender, sendWithFetch } from "./sending.ts";
+import { formatServiceUrl, serviceUrlOf } from "./service-url.ts";
 import type { FetchInit } from "./types.ts";
 
-const unchecked = (value: unknown) => value as never;
-
-const initRules: Rules<FetchInit> = {
-  method: nonEmpty,
-  headers: unchecked,
-  body: rule<BodyInit>("a string, bytes, a Blob, the global FormData or a stream. Use JSON.stringify for an object", isBody),
-  signal: (value, name) => (value === null ? null : abortSignal(value, name)),
-  requestTimeout: timeLimit,
-  redirect: rule('"manual", because a call by service name follows no redirect', (value) => value === "manual"),
-  integrity: rule("empty, because it is not verified", (value) => value === ""),
-  duplex: oneOf("half"),
-  // These concern only browsers. Libraries that wrap `fetch` pass them everywhere.
-  cache: unchecked,
-  credentials: unchecked,
-  keepalive: unchecked,
-  mode: unchecked,
-  priority: unchecked,
-  referrer: unchecked,
-  referrerPolicy: unchecked,
-  window: unchecked,
-};
+/** As in the Fetch standard. */
+const redirectsMax = 20;
 
 interface FetchContext extends PickContext {
   readonly sender: Sender;
   readonly requestTimeout: number;
 }
 
+interface HopResult {
+  readonly response: Response;
+  readonly picked?: PickResult;
+}
+
 export async function fetchService(context: FetchContext, input: string | URL | Request, given?: FetchInit): Promise<Response> {
-  const url = serviceUrlOf(input instanceof Request ? input.url : input);
-  const options = given && !(given instanceof Request) ? parseOptions(initRules, given) : {};
-  // A proxy passes its incoming request in place of the options.
-  const source = given instanceof Request ? given : input;
-  const init = source instanceof Request ? await toRequestInit(source, options) : options;
-  const method = init.method?.toUpperCase() ?? "GET";
-  const isRepeatable = isIdempotent(method) && isReplayable(init.body);
-  const request = { url, method, headers: init.headers, signal: init.signal ?? undefined, isRepeatable };
-  const plan = await route(context, request);
-  const path = (plan.path ?? url.pathname) + url.search;
-  const sent: RequestInit = { ...init, method, redirect: "manual" };
-  if (plan.changes.length > 0) sent.headers = applyHeaderModifiers(init.headers, plan.changes, "RequestHeaders");
-  const call = new Call(context, request, plan, options.requestTimeout ?? (plan.timeout || context.requestTimeout));
-  for (;;) {
-    const response = await call.attempt((destination, timeout) => context.sender.send(destination, path, sent, timeout));
-    call.reportStatus(response.status);
-    if (!(isRetryableStatus(plan, response.status) && (await call.prepareRetry()))) return withHeaderModifiers(response, plan);
+  let hop: Hop = { kind: "service", url: serviceUrlOf(hrefOf(input)) };
+  const timeout = requestTimeoutOf(given ?? {});
+  let { integrity, ...init } = await toRequestInit(input, given);
+  for (let redirects = 0; redirects <= redirectsMax; redirects++) {
+    const { response, picked }: HopResult = await (hop.kind === "service"
+      ? sendToService(context, hop, init, timeout)
+      : sendToHost(hop.url, init, timeout ?? context.requestTimeout));
+    const { status, headers } = response;
+    if (!isRedirect(status) || init.redirect === "manual" || (init.redirect === "follow" && !headers.has("location"))) {
+      if (integrity) await verifyIntegrity(response, `${integrity}`);
+      // A browser has dealt with the redirect itself.
+      if (response.redirected || status === 0) return response;
+      const fields = hop.kind === "service" && ({ url: formatServiceUrl(hop.url), type: "basic" } as const);
+      return withFields(response, { ...fields, redirected: redirects > 0 });
+    }
     response.body?.cancel().catch(() => {});
+    if (init.redirect === "error") throw new TypeError(`${hop.url.origin} answered ${status}, and options.redirect is "error"`);
+    hop = nextHop(hop, headers.get("location")!, picked);
+    init = redirectedInit(init, status, hop);
+  }
+  throw new TypeError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
+}
+
+/** Like every option of ours, it may be written in snake_case. */
+function requestTimeoutOf({
+  request_timeout,
+  requestTimeout = request_timeout,
+}: {
+  request_timeout?: unknown;
+  requestTimeout?: unknown;
+}): number | undefined {
+  return requestTimeout === undefined ? undefined : parseArgument(timeLimit, requestTimeout, "options.requestTimeout");
+}
+
+async function sendToService(
+  context: FetchContext,
+  { url, preferred }: Extract<Hop, { kind: "service" }>,
+  init: RequestInit,
+  timeout: number | undefined,
+): Promise<HopResult> {
+  const { method = "GET", headers } = init;
+  const isRepeatable = isIdempotent(method) && isReplayable(init.body);
+  const request = { url, method, headers, signal: init.signal ?? undefined, isRepeatable, preferred };
+  const plan = await route(context, request);
+  const { changes } = plan;
+  const path = (plan.path ?? url.pathname) + url.search;
+  const sent = changes.length > 0 ? { ...init, headers: applyHeaderModifiers(headers, changes, "RequestHeaders") } : init;
+  const call = new Call(context, request, plan, timeout ?? (plan.timeout || context.requestTimeout));
+  const send = async (picked: PickResult, left: number) => ({
+    picked,
+    response: await context.sender.send(picked, path, sent, left),
+  });
+  for (;;) {
+    const { picked, response } = await call.attempt(send);
+    call.reportStatus(response.status);
+    if (isRetryableStatus(plan, response.status) && (await call.prepareRetry())) {
+      response.body?.cancel().catch(() => {});
+      continue;
+    }
+    if (!response.headers.has("location") && !changes.some(({ ResponseHeaders }) => ResponseHeaders)) return { picked, response };
+    const changed = applyHeaderModifiers(response.headers, changes, "ResponseHeaders");
+    const location = changed.get("location");
+    // A proxy sends the Host of its own caller, and must pass a `Location` with that host on.
+    const chosenHost = init.redirect === "follow" && isRedirect(response.status) && new Headers(sent.headers).get("host");
+    const host = chosenHost || (picked.security === "tls" ? context.sender.servername : undefined);
+    if (location) changed.set("location", rewriteLocation(location, url, picked, host));
+    return { picked, response: withHeaders(response, changed) };
   }
 }
 
-/** The runtime would send the name of a form or a Blob that another package has made. */
-function isBody(body: unknown): boolean {
-  if (body === null || typeof body === "string" || ArrayBuffer.isView(body) || typeOf(body) === "ArrayBuffer") return true;
-  return (
-    Symbol.asyncIterator in Object(body) || [ReadableStream, Blob, FormData, URLSearchParams].some((type) => body instanceof type)
-  );
-}
-
-function withHeaderModifiers(response: Response, { changes }: RoutePlan): Response {
-  if (!changes.some(({ ResponseHeaders }) => ResponseHeaders)) return response;
-  const { body, status, statusText } = response;
-  const headers = applyHeaderModifiers(response.headers, changes, "ResponseHeaders");
-  const changed = new Response([204, 205, 304].includes(status) ? null : body, { status, statusText, headers });
-  return Object.defineProperty(changed, "url", { value: response.url });
+/** The runtime's `fetch` has none of the client's certificates. */
+async function sendToHost(url: URL, init: RequestInit, timeout: number): Promise<HopResult> {
+  try {
+    return { response: await sendWithFetch(url.href, init, timeout) };
+  } catch (error) {
+    if (!(error instanceof AttemptError)) throw error;
+    throw new ConsulError("unavailable", `The redirect to the host ${url.host} failed (${error.message})`, {
+      cause: error.cause,
+    });
+  }
 }
 
 function isRetryableStatus({ destination }: RoutePlan, status: number): boolean {

@@ -5,6 +5,7 @@ import { parseDuration } from "../../../core/go/duration.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
 import { unreachable } from "../../../core/types/errors.ts";
 import { ConsulError } from "../errors.ts";
+import type { ServiceUrl } from "./service-url.ts";
 
 /** Steps of this size spread any run of requests evenly over the weights of a splitter. */
 const goldenRatio = (Math.sqrt(5) - 1) / 2;
@@ -35,7 +36,7 @@ export interface RoutePlan {
 }
 
 export interface RoutedRequest {
-  readonly url: URL;
+  readonly url: ServiceUrl;
   readonly method: string;
   readonly headers?: HeadersInit | undefined;
   /** From 0 to 1. Requests with the same number take the same split. */
@@ -151,7 +152,7 @@ function compileMatch(match: Match): (request: RoutedRequest) => boolean {
 function headerOf({ url, method, headers }: RoutedRequest, name: string): string | null {
   if (name[0] !== ":") return new Headers(headers).get(name);
   const scheme = url.protocol.slice(0, -1);
-  return { ":method": method, ":authority": url.host, ":path": url.pathname + url.search, ":scheme": scheme }[name] ?? null;
+  return { ":method": method, ":authority": url.service, ":path": url.pathname + url.search, ":scheme": scheme }[name] ?? null;
 }
 
 /** As in Envoy, a missing value satisfies only an inverted test of presence. */

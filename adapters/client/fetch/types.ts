@@ -73,9 +73,9 @@ export interface ServerRegistrationOptions extends RegistrationOptions {
 
 export interface FetchClient extends Client {
   /**
-   * Sends a request to a healthy instance of the service that the URL's host names. Follows no
-   * redirect. Rejects with "unknown-service", "no-instance", "refused", "unavailable", "invalid",
-   * or the signal's reason.
+   * Sends a request to a healthy instance of the service that the URL's host names. Rejects with
+   * "unknown-service", "no-instance", "refused", "unavailable", "invalid", the signal's reason, or
+   * a `TypeError` for a request or a redirect that the global `fetch` refuses, too.
    */
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
   /** Picks an instance as `fetch` would, and rejects with the same errors. */

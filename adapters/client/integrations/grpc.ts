@@ -5,9 +5,10 @@
 import type * as Grpc from "@grpc/grpc-js";
 import { ConsulError } from "../errors.ts";
 import type { Outcome } from "../fetch/balancer.ts";
-import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
+import { type Call, startCall } from "../fetch/call.ts";
 import { type PickContext, refuseMutualTls } from "../fetch/picker.ts";
 import { AttemptError, type Destination } from "../fetch/sending.ts";
+import { serviceUrlOf } from "../fetch/service-url.ts";
 import { waitAtMost } from "../waiting.ts";
 
 const scheme = "consul";

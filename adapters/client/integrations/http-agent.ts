@@ -5,9 +5,10 @@ import type { Duplex } from "node:stream";
 import { checkServerIdentity, type ConnectionOptions } from "node:tls";
 import { Agent as AgentBase, type AgentConnectOpts } from "agent-base";
 import { ConsulError } from "../errors.ts";
-import { type Call, serviceUrlOf, startCall } from "../fetch/call.ts";
+import { type Call, startCall } from "../fetch/call.ts";
 import type { PickContext } from "../fetch/picker.ts";
 import type { Destination } from "../fetch/sending.ts";
+import { serviceUrlOf } from "../fetch/service-url.ts";
 import { createSocketAgent } from "../node-http/socket-agent.ts";
 
 /** Shorter than the keep-alive timeouts of servers, so that no request races with a close. */

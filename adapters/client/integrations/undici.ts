@@ -1,9 +1,12 @@
 /** An interceptor of undici that sends each request to an instance of the service in its origin. */
+import { Buffer } from "node:buffer";
 import type { Dispatcher } from "undici";
 import { ConsulError } from "../errors.ts";
-import { type Call, isIdempotent, serviceUrlOf, startCall } from "../fetch/call.ts";
+import { type Call, isIdempotent, startCall } from "../fetch/call.ts";
 import { type PickContext, refuseMutualTls } from "../fetch/picker.ts";
+import { rewriteLocation } from "../fetch/redirect.ts";
 import { AttemptError } from "../fetch/sending.ts";
+import { serviceUrlOf } from "../fetch/service-url.ts";
 
 type Handler = Dispatcher.DispatchHandler;
 type Options = Dispatcher.DispatchOptions;
@@ -25,8 +28,8 @@ async function dispatchByName(
   handler: Handler,
 ): Promise<void> {
   const { method, body, signal } = options as Dispatcher.RequestOptions;
-  const url = serviceUrlOf(options.origin!, options.path);
-  for (const [name, value] of Object.entries(options.query ?? {})) url.searchParams.append(name, value);
+  const query = `${new URLSearchParams(options.query ?? {})}`;
+  const url = serviceUrlOf(options.origin!, query ? `${options.path}?${query}` : options.path);
   const headers = headerPairsOf(options.headers);
   const isRepeatable = isIdempotent(method) && (!body || typeof body === "string" || ArrayBuffer.isView(body));
   const call = await startCall(context, { url, method, headers, isRepeatable, ...(signal instanceof AbortSignal && { signal }) });
@@ -35,12 +38,19 @@ async function dispatchByName(
     const origin = `${destination.security === "tls" ? "https" : "http"}://${destination.endpoint.host}`;
     // An iterator of headers can be read only once.
     const sent = { ...options, origin, ...(Symbol.iterator in Object(options.headers) && { headers: headers.flat() }) };
-    return new Promise<void>((resolve, reject) => dispatch(sent, attemptHandler(call, handler, resolve, reject)));
+    const rewrite = (location: string) => rewriteLocation(location, url, destination);
+    return new Promise<void>((resolve, reject) => dispatch(sent, attemptHandler(call, handler, rewrite, resolve, reject)));
   });
 }
 
 /** Passes everything on to `handler`, except for an error that may be retried. */
-function attemptHandler(call: Call, handler: Handler, resolve: () => void, reject: (error: Error) => void): Handler {
+function attemptHandler(
+  call: Call,
+  handler: Handler,
+  rewrite: (location: string) => string,
+  resolve: () => void,
+  reject: (error: Error) => void,
+): Handler {
   let stage: "connecting" | "sent" | "responded" = "connecting";
   const respond = (status: number): void => {
     stage = "responded";
@@ -56,9 +66,16 @@ function attemptHandler(call: Call, handler: Handler, resolve: () => void, rejec
       respond(status);
       handler.onRequestUpgrade?.(controller, status, ...rest);
     },
-    onResponseStart(controller, status, ...rest) {
+    onResponseStart(controller, status, headers, ...rest) {
       if (status >= 200) respond(status);
-      handler.onResponseStart?.(controller, status, ...rest);
+      if (typeof headers.location === "string") {
+        headers.location = rewrite(headers.location);
+        // A handler may read either form of the headers.
+        const raw: unknown[] = Array.isArray(controller.rawHeaders) ? controller.rawHeaders : [];
+        const at = raw.findIndex((name, index) => index % 2 === 0 && `${name}`.toLowerCase() === "location");
+        if (at >= 0) raw[at + 1] = Buffer.from(headers.location, "latin1");
+      }
+      handler.onResponseStart?.(controller, status, headers, ...rest);
     },
     onResponseData: (...parameters) => handler.onResponseData?.(...parameters),
     onResponseEnd: (...parameters) => handler.onResponseEnd?.(...parameters),

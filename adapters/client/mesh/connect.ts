@@ -6,7 +6,8 @@ import { boolean, nonEmpty, type Rules } from "../../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
 import { ConsulError } from "../errors.ts";
 import { unlessAborted } from "../fetch/call.ts";
-import { toRequestInit } from "../fetch/sending.ts";
+import { hrefOf, toRequestInit } from "../fetch/request-init.ts";
+import { withFields } from "../fetch/response.ts";
 import { isUnsent, Pool } from "../node-http/pool.ts";
 import { toConsulError, consulRules, joinMesh } from "./join.ts";
 import { meshRoute } from "./sender.ts";
@@ -38,7 +39,8 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
         joined.mesh,
       );
       try {
-        return await pool.send({ ...route, authority: url.host }, url.pathname + url.search, init, 0);
+        const path = url.pathname + url.search;
+        return withFields(await pool.send({ ...route, authority: url.host }, path, init, 0), { url: route.origin + path });
       } catch (error) {
         if (!isUnsent(error)) throw error;
         firstFailure ??= error;
@@ -47,8 +49,8 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
     throw firstFailure ?? new ConsulError("no-instance", `"${name}" has no healthy instance in the mesh`);
   }
   const fetch: Upstream["fetch"] = async (input, given = {}) => {
-    const url = new URL(input instanceof Request ? input.url : input, base);
-    const init = input instanceof Request ? await toRequestInit(input, given) : given;
+    const url = new URL(hrefOf(input), base);
+    const init = await toRequestInit(input, given);
     try {
       return await sendToFirstReachable(await unlessAborted(joined.mesh.find(destination), init.signal ?? undefined), url, init);
     } catch (error) {

@@ -29,6 +29,7 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
     return unlessAborted(route, signal);
   }
   return {
+    servername: options.tls?.servername,
     send(destination, path, init, timeout) {
       const route = routeTo(destination, ["h2", "http/1.1"], init.signal ?? undefined);
       const send = (known: Route) => pool.send(known, path, init, timeout);

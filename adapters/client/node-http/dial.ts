@@ -23,7 +23,7 @@ export interface Route {
   /** The server as a trace names it. */
   readonly name: string;
   readonly address: Address;
-  /** The beginning of `response.url`. */
+  /** The server as an error names it. */
   readonly origin: string;
   /** The default of the header Host. */
   readonly authority: string;

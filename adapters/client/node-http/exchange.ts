@@ -2,7 +2,8 @@
 import { Buffer } from "node:buffer";
 import type { Writable } from "node:stream";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { AttemptError } from "../fetch/sending.ts";
+import { isBlobLike, readerOf } from "../fetch/body.ts";
+import { AttemptError, timeoutMax } from "../fetch/sending.ts";
 import type { EncodedRequest } from "./request.ts";
 import { type ResponseHead, toResponse } from "./response.ts";
 
@@ -68,7 +69,7 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
     if (signal?.aborted) return onAbort();
     signal?.addEventListener("abort", onAbort);
     const expire = (): void => fail(new AttemptError("timeout"));
-    if (timeout < 2 ** 31 - 1) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
+    if (timeout < timeoutMax) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
     if (!isUploading) return void outgoing.end(body);
     const onProgress = () => (received?.status ?? 0) < 300 && timer?.refresh();
     upload(request, outgoing, onProgress).then((isSent) => (isUploading = !isSent), fail);
@@ -77,13 +78,13 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
 
 /** Sends as fast as the server reads, and says whether that was all. Rejects if the body fails. */
 async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onProgress: () => void): Promise<boolean> {
-  const source = body instanceof Uint8Array ? [body] : body instanceof Blob ? body.stream() : body!;
-  const { next, cancel } = readerOf(source);
-  outgoing.on("close", () => cancel().catch(() => {}));
+  const source = body instanceof Uint8Array ? [body] : isBlobLike(body) ? body.stream() : body!;
+  const reader = readerOf(source);
+  outgoing.on("close", () => reader.cancel().catch(() => {}));
   const declared = headers["content-length"];
   const mismatch = () => new TypeError(`The body does not have the Content-Length of ${declared} bytes`);
   let length = 0;
-  for (let item = await next(); !item.done; item = await next()) {
+  for (let item = await reader.read(); !item.done; item = await reader.read()) {
     const bytes = item.value instanceof Uint8Array ? item.value : Buffer.from(item.value);
     length += bytes.length;
     // The server would take the surplus for another request.
@@ -100,14 +101,4 @@ async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onP
   if (declared !== undefined && length !== Number(declared)) throw mismatch();
   outgoing.end();
   return true;
-}
-
-function readerOf(source: Uint8Array[] | AsyncIterable<Uint8Array | string>) {
-  // The iterator of a web stream could not be cancelled while it waits.
-  if (source instanceof ReadableStream) {
-    const reader = (source as ReadableStream<Uint8Array>).getReader();
-    return { next: () => reader.read(), cancel: () => reader.cancel() };
-  }
-  const iterator = Array.isArray(source) ? source.values() : source[Symbol.asyncIterator]();
-  return { next: async () => iterator.next(), cancel: async () => void (await iterator.return?.()) };
 }

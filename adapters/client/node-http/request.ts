@@ -1,6 +1,7 @@
 /** From the arguments of `fetch` to headers and bytes. */
 import { Buffer } from "node:buffer";
-import { isReplayable } from "../fetch/sending.ts";
+import { Readable } from "node:stream";
+import { type BlobLike, isBlobLike, isReplayable, usedBodyError } from "../fetch/body.ts";
 import type { Route } from "./dial.ts";
 
 /** RFC 9110, section 7.6.1. They describe one connection, and are wrong in a forwarded message. */
@@ -12,7 +13,7 @@ export interface EncodedRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Record<string, string>;
-  readonly body: Uint8Array | Blob | AsyncIterable<Uint8Array | string> | undefined;
+  readonly body: Uint8Array | BlobLike | AsyncIterable<Uint8Array | string> | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
@@ -23,10 +24,9 @@ export async function encodeRequest(route: Route, path: string, init: RequestIni
   const headers: Record<string, string> = { host: route.authority, "user-agent": "proconsul", ...route.headers };
   if (init.headers) Object.assign(headers, endToEndHeaders(init.headers));
   const given = init.body ?? undefined;
-  if (given !== undefined && (method === "GET" || method === "HEAD")) throw new TypeError(`A ${method} cannot have a body`);
   const body = given === undefined ? undefined : await encodeBody(given, headers);
   if (body instanceof Uint8Array) headers["content-length"] = `${body.length}`;
-  else if (body instanceof Blob) headers["content-length"] = `${body.size}`;
+  else if (isBlobLike(body)) headers["content-length"] = `${body.size}`;
   else if (!body) delete headers["content-length"];
   return { route, method, path, headers, body, signal: init.signal ?? undefined };
 }
@@ -46,10 +46,12 @@ async function encodeBody(body: BodyInit, headers: Record<string, string>): Prom
     headers["content-type"] ??= "text/plain;charset=UTF-8";
     return Buffer.from(body);
   }
-  if (body instanceof Blob) {
+  if (body instanceof Uint8Array) return body;
+  if (isBlobLike(body)) {
     if (body.type) headers["content-type"] ??= body.type;
     return body;
   }
+  if (body instanceof ReadableStream && Readable.isDisturbed(body as never)) throw usedBodyError();
   if (!isReplayable(body)) return body as AsyncIterable<Uint8Array>;
   const encoded = new Response(body);
   const type = encoded.headers.get("content-type");

@@ -1,20 +1,15 @@
 /** From a response of node:http or node:http2 to a `Response`. */
 import { Buffer } from "node:buffer";
-import { PassThrough, type Readable, type Transform } from "node:stream";
-import { createBrotliDecompress, createUnzip } from "node:zlib";
+import { PassThrough, type Readable } from "node:stream";
 import { ConsulError } from "../errors.ts";
+import { statusesWithoutBody, withFields } from "../fetch/response.ts";
 import { AttemptError } from "../fetch/sending.ts";
+import { type DecoderFactory, decode, decodersOf } from "./decoding.ts";
 import { type EncodedRequest, hopByHopHeaders } from "./request.ts";
 
 export const headerBytesMax = 1024 * 1024;
 /** A body up to this size frees its connection even if nobody reads it. */
 const readAheadBytesMax = 64 * 1024;
-const statusesWithoutBody = [204, 205, 304];
-const decoders = new Map<unknown, () => Transform>([
-  ["gzip", createUnzip],
-  ["deflate", createUnzip],
-  ["br", createBrotliDecompress],
-]);
 const unreachableBodies = new FinalizationRegistry<Readable>((buffer) => buffer.destroy());
 
 export interface ResponseHead {
@@ -38,22 +33,20 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at]!.toLowerCase();
     const value = rawHeaders[at + 1]!;
-    if (name === "content-encoding") encoding = encoding ? `${encoding}, ${value}` : value.toLowerCase();
+    if (name === "content-encoding") encoding = encoding ? `${encoding}, ${value}` : value;
     if (!hopByHopHeaders.has(name) && name[0] !== ":") headers.push([name, value]);
   }
   if (request.method === "HEAD" || statusesWithoutBody.includes(status)) {
     body.resume();
     return createResponse(head, headers, null);
   }
-  // Neither a range of a compressed body nor an empty one can be decoded.
-  const isEmpty = encoding && headers.some(([name, value]) => name === "content-length" && value === "0");
-  const decoder = status === 206 || isEmpty ? undefined : decoders.get(encoding)?.();
-  if (decoder) {
+  // A range of a compressed body cannot be decoded.
+  const decoders = encoding && status !== 206 && decodersOf(encoding);
+  if (decoders) {
     const decoded = headers.filter(([name]) => name !== "content-encoding" && name !== "content-length");
-    return createResponse(head, decoded, toWebStream(pipeBody(head, decoder)));
+    return createResponse(head, decoded, toWebStream(pipeBody(head), decoders));
   }
-  if (!head.isComplete() || body.destroyed)
-    return createResponse(head, headers, toWebStream(pipeBody(head, new PassThrough({ highWaterMark: readAheadBytesMax }))));
+  if (!head.isComplete() || body.destroyed) return createResponse(head, headers, toWebStream(pipeBody(head)));
   // Most bodies arrive with their head. They need no web stream.
   const pieces: Buffer<ArrayBuffer>[] = [];
   return new Promise((resolve) =>
@@ -68,14 +61,13 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
 }
 
 function createResponse(head: ResponseHead, headers: [string, string][], body: BodyInit | null): Response {
-  const { request, status, statusText } = head;
+  const { status, statusText } = head;
   try {
     // Only Bun and Deno would accept 101.
     if (status < 200) throw new RangeError(`unexpected status ${status}`);
-    // The constructor takes neither a URL nor a status above 599.
+    // The constructor takes no status above 599.
     const response = new Response(body, { status: Math.min(status, 599), statusText, headers });
-    if (status > 599) Object.defineProperty(response, "status", { value: status });
-    return Object.defineProperty(response, "url", { value: request.route.origin + request.path });
+    return status > 599 ? withFields(response, { status }) : response;
   } catch (cause) {
     head.cancel();
     throw new AttemptError("reset", cause);
@@ -86,7 +78,8 @@ function truncationError({ abortReason, request }: ResponseHead): unknown {
   return abortReason ?? new ConsulError("unavailable", `The response of ${request.route.origin} ended before it was complete`);
 }
 
-function pipeBody(head: ResponseHead, buffer: Transform): Readable {
+function pipeBody(head: ResponseHead): Readable {
+  const buffer = new PassThrough({ highWaterMark: readAheadBytesMax });
   const { body } = head;
   const finish = (): void => {
     if (buffer.writableEnded) return;
@@ -100,14 +93,21 @@ function pipeBody(head: ResponseHead, buffer: Transform): Readable {
 }
 
 /** Unlike with `Readable.toWeb`, the socket does not keep an unread stream from being collected. */
-function toWebStream(buffer: Readable): ReadableStream<Uint8Array> {
-  const pieces = buffer[Symbol.asyncIterator]();
-  const pull = async (queue: ReadableStreamDefaultController): Promise<void> => {
-    const { done, value } = await pieces.next();
-    if (done) queue.close();
-    else queue.enqueue(new Uint8Array(value));
+function toWebStream(buffer: Readable, decoders: readonly DecoderFactory[] = []): ReadableStream<Uint8Array> {
+  const pieces = decoders.reduce(decode, buffer[Symbol.asyncIterator]() as AsyncIterableIterator<Uint8Array>);
+  const cancel = (): void => void buffer.destroy();
+  const pull = async (queue: ReadableByteStreamController): Promise<void> => {
+    // A decoder can fail or end before its input does.
+    const { done, value } = await pieces.next().catch((error: unknown) => {
+      cancel();
+      throw error;
+    });
+    if (!done) return queue.enqueue(new Uint8Array(value));
+    cancel();
+    queue.close();
+    queue.byobRequest?.respond(0);
   };
-  const stream = new ReadableStream({ pull, cancel: () => void buffer.destroy() }, { highWaterMark: 0 });
+  const stream = new ReadableStream({ type: "bytes", pull, cancel }, { highWaterMark: 0 });
   unreachableBodies.register(stream, buffer);
   return stream;
 }

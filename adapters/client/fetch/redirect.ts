@@ -1,0 +1,86 @@
+/** Where a redirect leads, and what is sent there: "HTTP-redirect fetch" of the Fetch standard. */
+import { isReplayable } from "./body.ts";
+import type { PickResult } from "./picker.ts";
+import { type ServiceUrl, serviceUrlOf } from "./service-url.ts";
+
+const redirectStatuses = [301, 302, 303, 307, 308];
+const bodyHeaders = ["content-encoding", "content-language", "content-length", "content-location", "content-type"];
+const originHeaders = ["authorization", "cookie", "host", "proxy-authorization", "x-consul-token"];
+/** The scheme if there is one, the authority, and the rest. */
+const urlWithHost = /^(https?:)?\/\/([^/\\?#]+)(.*)$/is;
+
+/** The target of one request in a chain of redirects. */
+export type Hop =
+  | { readonly kind: "service"; readonly url: ServiceUrl; readonly preferred?: string }
+  | { readonly kind: "external"; readonly url: URL };
+
+export function isRedirect(status: number): boolean {
+  return redirectStatuses.includes(status);
+}
+
+/**
+ * Servers build `Location` from `Host`, which names the instance. This puts the service there, as a
+ * reverse proxy does. `host` is the header, if the caller has chosen it.
+ */
+export function rewriteLocation(location: string, url: ServiceUrl, picked: PickResult, host?: string): string {
+  const [, scheme = url.protocol, authority, rest] = urlWithHost.exec(location) ?? [];
+  if (!authority) return location;
+  const isHttps = scheme.toLowerCase() === "https:";
+  const withPort = (name: string) => (/:\d+$/.test(name) ? name : `${name}:${isHttps ? 443 : 80}`).toLowerCase();
+  const isNamed = (name: string | undefined) => name && withPort(name) === withPort(authority);
+  const names = [url.service, picked.service].map(encodeURIComponent);
+  if (isHttps && picked.security === "none") return names.some(isNamed) ? `https://${names[0]}${rest}` : location;
+  // The scheme of the call stays, because a server behind a sidecar does not know of TLS.
+  const { endpoint } = picked;
+  const aliases = [endpoint.host, host, ...names, ...names.map((name) => `${name}:${endpoint.port}`)];
+  return aliases.some(isNamed) ? url.origin + rest : location;
+}
+
+/** `picked` is the instance that has answered, if `hop` is in the service. */
+export function nextHop(hop: Hop, header: string, picked?: PickResult): Hop {
+  const location = decodeHeader(header);
+  if (hop.kind === "external") return externalHop(new URL(location, hop.url));
+  const { origin, protocol, pathname, search, service } = hop.url;
+  const [, scheme, authority] = urlWithHost.exec(location) ?? [];
+  if (`${scheme}//${authority}` === origin || (scheme === "https:" && authority === encodeURIComponent(service)))
+    return { kind: "service", url: serviceUrlOf(location) };
+  const base = new URL(`${protocol}//service.invalid${pathname}${search}`);
+  const target = new URL(location, base);
+  const url = serviceUrlOf(origin, target.pathname + target.search);
+  if (target.origin === base.origin) return { kind: "service", url };
+  // A follower may send its callers to the leader.
+  const schemeInUse = picked?.security === "none" ? "http:" : "https:";
+  const preferred = `${target.hostname}:${target.port || (target.protocol === "http:" ? 80 : 443)}`;
+  const isInstance = picked?.instances.healthy.some(({ host }) => host === preferred);
+  return isInstance && ["http:", schemeInUse].includes(target.protocol)
+    ? { kind: "service", url, preferred }
+    : externalHop(target);
+}
+
+/** The `fetch` of Bun and Deno would also read a URL of `file:`. */
+function externalHop(url: URL): Hop {
+  if (/^https?:$/.test(url.protocol) && !url.username && !url.password) return { kind: "external", url };
+  throw new TypeError("A redirect must lead to a URL of HTTP or HTTPS without credentials");
+}
+
+/** Most runtimes show the bytes of UTF-8 in a header as Latin-1. */
+function decodeHeader(value: string): string {
+  try {
+    return value.replace(/[\x80-\xff]+/g, (run) =>
+      decodeURIComponent(run.replace(/./g, (byte) => `%${byte.charCodeAt(0).toString(16)}`)),
+    );
+  } catch {
+    return value;
+  }
+}
+
+export function redirectedInit(init: RequestInit, status: number, next: Hop): RequestInit {
+  const headers = new Headers(init.headers);
+  if (next.kind === "external") for (const name of originHeaders) headers.delete(name);
+  if (status === 303 ? init.method !== "GET" && init.method !== "HEAD" : status < 303 && init.method === "POST") {
+    for (const name of bodyHeaders) headers.delete(name);
+    return { ...init, headers, method: "GET", body: null };
+  }
+  if (isReplayable(init.body)) return { ...init, headers };
+  throw new TypeError(`Cannot follow the redirect ${status}, because a stream is sent only once. Pass a Blob as options.body`);
+}

@@ -1,0 +1,97 @@
+/** Reads the arguments of `fetch` as its standard does: by name, and ignoring unknown members. */
+import { oneOf, rule } from "../../../core/types/rules.ts";
+import { parseArgument } from "../arguments.ts";
+import { linkedAbortController, waitAtMost } from "../waiting.ts";
+import { normalizeBody, usedBodyError } from "./body.ts";
+
+/** The body of a `Request` is kept for a second attempt up to this size. */
+const replayBytesMax = 1024 * 1024;
+/** A body that takes longer is streamed, because its rest may depend on the response. */
+const replayWaitMax = 100;
+/** On Node, the signal of a `Request` no longer aborts once the `Request` is collected. */
+const requestsBySignal = new WeakMap<AbortSignal, Request>();
+/** A polyfill's signal gets one listener, however many calls share it. */
+const nativeSignals = new WeakMap<AbortSignal, AbortSignal>();
+
+const requestMembers = ["method", "headers", "signal", "redirect", "integrity", "credentials"] as const;
+/** The further ones concern only browsers. An incoming `Request` has values that `fetch` refuses. */
+const initMembers = [...requestMembers, "cache", "keepalive", "mode", "priority", "referrer", "referrerPolicy"] as const;
+
+const initRule = rule<RequestInit>("an object", (value) => value === Object(value));
+const redirectRule = oneOf("follow", "manual", "error");
+const signalRule = rule<AbortSignal>("an AbortSignal", (value) => typeof value.aborted === "boolean" && value.addEventListener);
+
+export function hrefOf(input: string | URL | Request): string {
+  return isRequest(input) ? input.url : `${input}`;
+}
+
+/** Merges both arguments. A proxy may pass its incoming `Request` as the second. */
+export async function toRequestInit(input: string | URL | Request, given?: RequestInit | null): Promise<RequestInit> {
+  const options = parseArgument(initRule, given ?? {}, "options");
+  const sources = isRequest(input) ? [input, options] : [options];
+  const members: Record<string, unknown> = { method: "GET", redirect: "follow", duplex: "half" };
+  for (const source of sources) {
+    for (const name of isRequest(source) ? requestMembers : initMembers)
+      if ((source as RequestInit)[name] !== undefined) members[name] = (source as RequestInit)[name];
+    if (isRequest(source) && source.signal) requestsBySignal.set(source.signal, source);
+  }
+  const init: RequestInit = members;
+  parseArgument(redirectRule, init.redirect, "options.redirect");
+  init.method = `${init.method}`.toUpperCase();
+  // Bun forgets the Content-Type of a form if its body is read first.
+  if (init.headers) init.headers = new Headers(init.headers);
+  if (init.signal) init.signal = nativeSignalOf(init.signal);
+  const source = isRequest(options) || (options.body ?? null) !== null ? options : sources[0]!;
+  if (isRequest(source)) init.body = await bodyOf(source);
+  else if ((source.body ?? null) !== null) init.body = normalizeBody(source.body);
+  if ((init.body ?? null) !== null && /^(GET|HEAD)$/.test(init.method))
+    throw new TypeError(`A ${init.method} cannot have a body`);
+  return init;
+}
+
+function isRequest(value: unknown): value is Request {
+  return typeof (value as Request | undefined)?.clone === "function" && typeof (value as Request).url === "string";
+}
+
+function nativeSignalOf(given: AbortSignal): AbortSignal {
+  if (given instanceof AbortSignal) return given;
+  const signal = nativeSignals.get(given) ?? linkedAbortController(parseArgument(signalRule, given, "options.signal")).signal;
+  nativeSignals.set(given, signal);
+  return signal;
+}
+
+async function bodyOf(request: Request): Promise<BodyInit | null> {
+  if (request.bodyUsed) throw usedBodyError();
+  if (request.body === null || request.method === "GET" || request.method === "HEAD") return null;
+  // Firefox and some polyfills lack `body`.
+  const body = normalizeBody(request.body ?? (await request.arrayBuffer()));
+  return body instanceof ReadableStream ? bufferIfShort(body) : body;
+}
+
+/** A `Request` shows every body as a stream. A short one becomes bytes again. */
+async function bufferIfShort(body: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<BodyInit> {
+  const reader = body.getReader();
+  const pieces: Uint8Array<ArrayBuffer>[] = [];
+  const deadline = performance.now() + replayWaitMax;
+  let reading = reader.read();
+  for (let bytes = 0; ; reading = reader.read()) {
+    const item = await waitAtMost(reading, deadline - performance.now());
+    if (item?.done) return new Uint8Array(await new Blob(pieces).arrayBuffer());
+    if (!item || bytes > replayBytesMax) break;
+    pieces.push(item.value);
+    bytes += item.value.length;
+  }
+  return new ReadableStream({
+    async start(queue) {
+      for (const piece of pieces) queue.enqueue(piece);
+      const { value } = await reading;
+      if (value) queue.enqueue(value);
+    },
+    async pull(queue) {
+      const { value } = await reader.read();
+      if (value) queue.enqueue(value);
+      else queue.close();
+    },
+    cancel: (reason) => reader.cancel(reason),
+  });
+}

@@ -1,0 +1,34 @@
+/** The parts of a fetched `Response` that its constructor does not provide. */
+
+export const statusesWithoutBody: readonly number[] = [204, 205, 304];
+
+type ResponseFields = Partial<Pick<Response, "url" | "redirected" | "status" | "type">>;
+
+/** Sets read-only fields of the response, and of each of its clones. */
+export function withFields(response: Response, fields: ResponseFields): Response {
+  const { clone } = response;
+  for (const [name, value] of Object.entries({ ...fields, clone: () => withFields(clone.call(response), fields) }))
+    Object.defineProperty(response, name, { value, configurable: true, writable: true });
+  return response;
+}
+
+/** Returns a copy, because the headers that the runtime's `fetch` returns are immutable. */
+export function withHeaders({ body, status, statusText, url, redirected }: Response, headers: Headers): Response {
+  const copy = new Response(statusesWithoutBody.includes(status) ? null : body, {
+    status: Math.min(status, 599),
+    statusText,
+    headers,
+  });
+  return withFields(copy, { status, url, redirected });
+}
+
+/** Subresource Integrity: one digest of the strongest algorithm that is listed must match. */
+export async function verifyIntegrity(response: Response, integrity: string): Promise<void> {
+  const listed = [...integrity.matchAll(/(?:^|\s)sha(256|384|512)-([\w+/-]*)/gi)];
+  if (listed.length === 0) return;
+  const bits = Math.max(...listed.map(([, size]) => Number(size)));
+  const digest = await crypto.subtle.digest(`SHA-${bits}`, await response.clone().arrayBuffer());
+  const actual = btoa(String.fromCharCode(...new Uint8Array(digest))).replaceAll("=", "");
+  if (!listed.some(([, , expected]) => expected!.replaceAll("-", "+").replaceAll("_", "/") === actual))
+    throw new TypeError("The body of the response does not match options.integrity");
+}

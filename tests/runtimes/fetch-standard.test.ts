@@ -1,0 +1,150 @@
+/** `consul.fetch` as the Fetch standard defines it, where a comparison with `fetch` cannot tell. */
+import { createHash } from "node:crypto";
+import type { RequestListener } from "node:http";
+import { after, before } from "node:test";
+import { deflateRawSync, gzipSync } from "node:zlib";
+// Under the bare name, Bun has a module of its own, without dispatchers.
+import undici from "undici/index.js";
+import { createClient as createPortableClient } from "../../adapters/client/fetch/fetch.ts";
+import { serve } from "../../adapters/client/mesh/mesh.ts";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import { createSite } from "../adapters/fetch/suite.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { waitLimit } from "../support/wait-limit.ts";
+
+const headers = { authorization: "a", cookie: "b", "x-consul-token": "c" };
+
+/** Redirects to the query, or else answers with the credentials that have arrived. */
+const redirecting: RequestListener = (request, response) => {
+  const location = request.url!.split("?")[1]?.replace("HOST", request.headers.host!);
+  if (location !== undefined) response.writeHead(307, { location: location === "loop" ? request.url : location }).end();
+  else
+    response.end(
+      Object.keys(headers)
+        .map((name) => request.headers[name])
+        .join(""),
+    );
+};
+const echo: RequestListener = (request, response) =>
+  request.on("error", () => {}).pipe(response.writeHead(200, { "content-type": `${request.headers["content-type"]}` }));
+
+describe("consul.fetch and the Fetch standard", () => {
+  let agent: AgentHandle;
+  before(async () => {
+    agent = await createAgent({ config: { connect: { enabled: true } } });
+  });
+  after(() => agent.stop());
+
+  it("consul.fetch calls names that are no hosts of a URL, and follows their redirects", async () => {
+    using site = createSite(agent.url!);
+    for (const [at, name] of ["web-1.2", "123", "0x1", "Mixed_Case", "a b", "a/b:c@d", "支付", "xn--a"].entries()) {
+      const { port } = await site.start(name, `named${at}`, {}, redirecting);
+      const origin = `http://${encodeURIComponent(name)}`;
+      for (const location of ["/a", "http://HOST/a"]) {
+        const response = (await site.consul.fetch(`${origin}/?${location}`, { headers })).clone();
+        assert.deepEqual([response.url, response.redirected, await response.text()], [`${origin}/a`, true, "abc"]);
+      }
+      assert.equal((await site.consul.pickEndpoint(name)).port, port);
+    }
+  });
+
+  it("both senders of consul.fetch keep credentials within the service, and refuse unsafe redirects", async () => {
+    using site = createSite(agent.url!);
+    using portable = createPortableClient({ address: agent.url!, timeout: waitLimit, requestTimeout: Infinity });
+    const ports = [];
+    for (const id of ["in1", "in2", "out1"]) ports.push((await site.start(id.slice(0, -1), id, {}, redirecting)).port);
+    const [first, second, outside] = ports.map((port) => `http://127.0.0.1:${port}/`);
+    for (const { fetch } of [site.consul, portable]) {
+      const follow = async (to?: string) => (await fetch(`http://in/?${to}`, { headers, requestTimeout: "1000h" })).text();
+      for (const to of ["//HOST/", "http://IN:80/", first, first, second, second]) assert.equal(await follow(to), "abc", to);
+      assert.equal(await follow(outside), "");
+      for (const to of ["loop", "file:///etc/passwd", "http://HOST@localhost/"]) await assert.rejects(follow(to), TypeError);
+      await assert.rejects(fetch("http://in/?/", { redirect: "error" }), TypeError);
+      assert.equal((await fetch("http://in/?http://HOST/a", { redirect: "manual" })).headers.get("location"), "http://in/a");
+    }
+  });
+
+  it("consul.fetch keeps mutual TLS for a redirect within the service, and shows no other service its certificate", async () => {
+    const options = { consul: { address: agent.url!, timeout: waitLimit, shutdownDelay: 0 }, address: "127.0.0.1" };
+    const respond: Parameters<typeof serve>[1] = ({ url }, caller) =>
+      url.includes("?") ? Response.redirect(url.split("?")[1]!) : new Response(caller.service);
+    await using _front = await serve("front", respond, options);
+    await using bank = await serve("bank", respond, options);
+    using site = createSite(agent.url!, { as: "web" });
+    await site.reaches("http://bank/", "web");
+    await site.reaches("https://front/?http://front/", "web");
+    await assert.rejects(site.said(`http://front/?https://127.0.0.1:${bank.port}/`), /redirect to the host/);
+  });
+
+  it("a dispatcher follows a redirect that is built from Host, with its credentials", async () => {
+    using site = createSite(agent.url!);
+    await site.start("slash", "slash", {}, redirecting);
+    const dispatcher = site.consul.dispatcher(new undici.Agent());
+    const response = await undici.fetch("http://slash/?http://HOST/a/", { dispatcher, headers });
+    assert.deepEqual([response.url, await response.text()], ["http://slash/a/", "abc"]);
+    await dispatcher.destroy();
+  });
+
+  it("both senders of consul.fetch take the Request and the FormData of undici and of the runtime", async () => {
+    using site = createSite(agent.url!);
+    using portable = createPortableClient({ address: agent.url!, timeout: waitLimit });
+    await site.start("forms", "forms", {}, echo);
+    for (const { fetch } of [site.consul, portable])
+      for (const { FormData, Request } of [globalThis, undici as never]) {
+        const init = { method: "POST", body: new FormData() };
+        init.body.set("a", new File(["b"], "c"));
+        for (const response of [await fetch("http://forms/", init), await fetch(new Request("http://forms/", init))])
+          assert.equal(await ((await response.formData()).get("a") as File).text(), "b");
+      }
+  });
+
+  it("consul.fetch sends the file of a form while it reads it", async () => {
+    using site = createSite(agent.url!);
+    let arrive!: () => void;
+    const arrived = new Promise<void>((resolve) => (arrive = resolve));
+    await site.start("files", "files", {}, (request, response) => request.on("data", arrive).on("end", () => response.end("ok")));
+    async function* stream() {
+      yield "a";
+      await arrived;
+      yield "b";
+    }
+    const body = Object.assign([["file", { size: 2, stream }]], { [Symbol.toStringTag]: "FormData" });
+    assert.equal(await site.said("http://files/", { method: "POST", body: body as never }), "ok");
+  });
+
+  it("consul.fetch copies its bytes at once, refuses a used body, and verifies integrity", async () => {
+    using site = createSite(agent.url!);
+    await site.start("echo", "echo", {}, echo);
+    const post = (body: BodyInit, integrity = "") => site.said("http://echo/", { method: "POST", body, integrity });
+    const integrity = `sha256-a sha384-${createHash("sha384").update("a").digest("base64")}`;
+    const bytes = Buffer.from("a");
+    const sending = post(bytes, integrity);
+    bytes.fill(0);
+    assert.equal(await sending, "a");
+    const stream = new Blob(["b"]).stream();
+    await assert.rejects(post(stream, integrity), /does not match/);
+    await assert.rejects(post(stream), /already been read/);
+  });
+
+  it("consul.fetch decodes leniently into a byte stream, but reports corrupt data and a broken connection", async () => {
+    using site = createSite(agent.url!);
+    const cut = gzipSync("a").subarray(0, -8);
+    const bodies: Record<string, Buffer | string> = {
+      "/br": "",
+      "/deflate": deflateRawSync("a"),
+      "/gzip": cut,
+      "/x-gzip": "corrupt",
+    };
+    await site.start("coded", "coded", {}, ({ url, method, socket }, response) => {
+      response.writeHead(200, { "content-encoding": url!.slice(1) });
+      if (method === "GET") response.end(bodies[url!]);
+      else response.write(cut, () => socket.end());
+    });
+    for (const path of ["deflate", "gzip"]) assert.equal(await site.said(`http://coded/${path}`), "a");
+    const reader = (await site.consul.fetch("http://coded/br")).body!.getReader({ mode: "byob" });
+    assert.equal((await reader.read(new Uint8Array(1))).done, true);
+    await assert.rejects(site.said("http://coded/x-gzip"), { code: "Z_DATA_ERROR" });
+    await assert.rejects(site.said("http://coded/gzip", { method: "POST" }), { code: "unavailable" });
+  });
+});
