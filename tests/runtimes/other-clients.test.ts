@@ -160,11 +160,10 @@ describe("other clients with the discovery of proconsul/fetch", () => {
     for (const call of refused) await assert.rejects(call, /cannot use mutual TLS/);
   });
 
-  it("httpAgent() refuses the TLS options of a request, and consul.fetch the FormData of undici", async () => {
+  it("httpAgent() refuses the TLS options of a request", async () => {
     using site = createSite(agent.url!);
     const https = { checkServerIdentity: () => new Error("wrong pin") };
     await assert.rejects(got("https://web/", { agent: { https: site.consul.httpAgent() }, https }), /takes no TLS options/);
-    await assert.rejects(site.said("http://web/", { method: "POST", body: new undici.FormData() as never }), /global FormData/);
   });
 
   it("ws opens a WebSocket to a service by its name", async () => {

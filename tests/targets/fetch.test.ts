@@ -65,6 +65,21 @@ export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathna
     );
   });
 
+  it("proconsul/fetch in a Worker follows a redirect within the service, with the form of a Request", async () => {
+    using site = createSite(agent.url!);
+    await site.start("moving", "moving", {}, (request, response) => {
+      if (request.url === "/") response.writeHead(307, { location: `http://${request.headers.host}/new` }).end();
+      else request.pipe(response.writeHead(200, { "content-type": request.headers["content-type"] }));
+    });
+    await using workerd = await startWorker(`export default { async fetch() {
+  const body = new FormData();
+  body.set("a", "b");
+  const response = await createClient("${agent.url}").fetch(new Request("http://moving/", { method: "POST", body }));
+  return Response.json([response.clone().url, response.redirected, (await response.formData()).get("a")]);
+} };`);
+    assert.deepEqual(JSON.parse(await workerd.send("")), ["http://moving/new", true, "b"]);
+  });
+
   /** A Worker that makes 100 calls for each of its requests, and lists their answers. */
   async function startCaller() {
     const workerd = await startWorker(`const consul = createClient("${agent.url}");

@@ -5,7 +5,8 @@
  * ```
  * client.ts ─► request.ts ─► call.ts ─► picker.ts ─► discovery.ts ─► watches.ts ─► the agent
  *    │            │          retries       │             └─► routing.ts   which targets?
- *    │            └─► sending.ts           └─► balancer.ts                which instance?
+ *    │            ├─► sending.ts           └─► balancer.ts                which instance?
+ *    │            └─► request-init.ts, redirect.ts                        the Fetch standard
  *    ├───────► endpoints.ts ─► picker.ts
  *    └───────► servers.ts ─► drain.ts
  * ```

@@ -55,8 +55,9 @@ export async function sendWithFetch(url: string, given: RequestInit, timeout: nu
   // The caller's signal must also reach the body, which is read after the call has returned.
   const signal = given.signal ? AbortSignal.any([given.signal, limit.signal]) : limit.signal;
   const init = { ...withNativeBody(given), signal };
-  // A browser hides the target of a redirect, so only it can follow one.
-  if (!("document" in globalThis || "importScripts" in globalThis)) init.redirect = "manual";
+  // A browser hides the target of a redirect, so only it can follow one. Its workers have no
+  // `document`, and workerd imitates most of their other globals.
+  if (!("indexedDB" in globalThis)) init.redirect = "manual";
   const expire = () => limit.abort(new AttemptError("timeout"));
   const timer = timeout > 0 ? setTimeout(expire, Math.min(timeout, timeoutMax)) : undefined;
   try {
