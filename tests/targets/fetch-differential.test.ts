@@ -161,7 +161,7 @@ async function observe([send, origin]: (typeof callers)[number], exchange: Excha
   const [controller, seen] = [new AbortController(), []];
   running = { exchange, seen, controller };
   if (exchange.end === "abort-before") controller.abort(new RangeError());
-  const headers = exchange.headers.map((line) => line.split(":"));
+  const headers = exchange.headers.map((line) => line.split(":") as [string, string]);
   // The `fetch` of Node 20 detaches bytes as it sends them, and so fails to send them again.
   const needsBlob = send === fetch && exchange.redirects.length > 0 && /view|buffer/.test(request.body);
   const body = needsBlob ? new Blob([textOf(size)]) : bodies[request.body](textOf(size));
@@ -210,7 +210,7 @@ const echoHeader =
   (name: string): typeof handle =>
   (request, response) =>
     void response.end(`${request.headers[name]}`);
-const answer =
+const sendStatus =
   (status: number, headers = {}, body?: Buffer): typeof handle =>
   (request, response) =>
     void (request.url === "/" ? response.writeHead(status, headers).end(body) : echoHeader("x-consul-token")(request, response));
@@ -222,15 +222,15 @@ const differences: Record<string, [typeof handle, (send: Send) => Promise<unknow
   errors: [({ socket }) => void socket.destroy(), (send) => send(), "ConsulError", "TypeError"],
   retries: [({ socket }, response) => void (arrivals++ % 2 ? response.end("a") : socket.destroy()), (send) => read(send()), "a", "TypeError"],
   "default headers": [echoHeader("accept"), (send) => read(send()), "undefined", "*/*"],
-  framing: [answer(200), header("connection"), null, "keep-alive"],
-  decoding: [answer(200, { "content-encoding": "gzip" }, zlib.gzipSync("a")), header("content-encoding"), null, "gzip"],
-  methods: [answer(200), (send) => read(send({ method: "trace" })), "", "TypeError"],
-  statuses: [answer(407), async (send) => (await send()).status, 407, "TypeError"],
-  "objects as bodies": [answer(200), (send) => read(send({ method: "POST", body: {} })), "ConsulError", ""],
+  framing: [sendStatus(200), header("connection"), null, "keep-alive"],
+  decoding: [sendStatus(200, { "content-encoding": "gzip" }, zlib.gzipSync("a")), header("content-encoding"), null, "gzip"],
+  methods: [sendStatus(200), (send) => read(send({ method: "trace" })), "", "TypeError"],
+  statuses: [sendStatus(407), async (send) => (await send()).status, 407, "TypeError"],
+  "objects as bodies": [sendStatus(200), (send) => read(send({ method: "POST", body: {} })), "ConsulError", ""],
   "options without effect": [echoHeader("pragma"), (send) => read(send({ cache: "no-store" })), "undefined", "no-cache"],
-  "streams and redirects": [answer(302, { location: "/a" }), (send) => read(send({ method: "POST", body: bodies.stream(""), duplex: "half" })), "undefined", "TypeError"],
-  "other hosts": [answer(302, { location: `//127.0.0.1:${other.port}/a` }), (send) => read(send({ headers: { "x-consul-token": "a" } })), "undefined", "a"],
-  responses: [answer(200), async (send) => (await send()).headers.set("a", "b"), undefined, "TypeError"],
+  "streams and redirects": [sendStatus(302, { location: "/a" }), (send) => read(send({ method: "POST", body: bodies.stream(""), duplex: "half" })), "undefined", "TypeError"],
+  "other hosts": [sendStatus(302, { location: `//127.0.0.1:${other.port}/a` }), (send) => read(send({ headers: { "x-consul-token": "a" } })), "undefined", "a"],
+  responses: [sendStatus(200), async (send) => (await send()).headers.set("a", "b"), undefined, "TypeError"],
 };
 
 for (const [name, [server, call, ...expected]] of Object.entries(differences))

@@ -49,7 +49,7 @@ export function isReplayable(body: RequestInit["body"]): boolean {
 }
 
 /** Reads from `source` only on demand. */
-export function toStream(source: PieceSource): ReadableStream<Uint8Array<ArrayBuffer>> {
+function toStream(source: PieceSource): ReadableStream<Uint8Array<ArrayBuffer>> {
   if (source instanceof ReadableStream) return source as ReadableStream;
   const reader = readerOf(source);
   const pull = async (queue: ReadableStreamDefaultController): Promise<void> => {

@@ -14,7 +14,7 @@ const requestsBySignal = new WeakMap<AbortSignal, Request>();
 const nativeSignals = new WeakMap<AbortSignal, AbortSignal>();
 
 const requestMembers = ["method", "headers", "signal", "redirect", "integrity", "credentials"] as const;
-/** The further ones concern only browsers. An incoming `Request` has values that `fetch` refuses. */
+/** The others concern only browsers. An incoming `Request` has values that `fetch` refuses. */
 const initMembers = [...requestMembers, "cache", "keepalive", "mode", "priority", "referrer", "referrerPolicy"] as const;
 
 const initRule = rule<RequestInit>("an object", (value) => value === Object(value));
