@@ -25,7 +25,7 @@ export interface Route {
   readonly address: Address;
   /** A Unix socket to dial instead of `address`. */
   readonly socketPath?: string | undefined;
-  /** The beginning of `response.url`. */
+  /** The server as an error names it. */
   readonly origin: string;
   /** The default of the header Host. */
   readonly authority: string;
