@@ -52,5 +52,5 @@ it("an OpenTelemetry trace names the called service and its retries, and has no 
   const { first, second, watch, register } = JSON.parse(stdout);
   assert.deepEqual(first, { urls: ["http://payments/charge"], retries: 1, isPropagated: true });
   assert.deepEqual([second.urls, second.isPropagated, watch.urls], [first.urls, true, []]);
-  assert.deepEqual(register.urls, ["http://127.0.0.1/v1/agent/service/register"]);
+  assert.deepEqual(register.urls, ["http://127.0.0.1/v1/agent/checks", "http://127.0.0.1/v1/agent/service/register"]);
 });
