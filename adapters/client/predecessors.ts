@@ -55,7 +55,8 @@ export async function findPredecessors(transport: Transport, home: string, own: 
     }),
     ...others.map((agent) => findAt(transport, agent, own, owner, { timeout: otherAgentTimeout }).catch(() => [])),
   ]);
-  return found.flat();
+  // At another agent, another machine may have the same address, such as 127.0.0.1.
+  return found.flat().filter(({ agent, marker }) => agent === home || (owner.network && marker.endsWith(`,${owner.network})`)));
 }
 
 async function findAt(transport: Transport, agent: string, own: Definition, owner: Owner, options: RequestOptions) {
@@ -80,6 +81,14 @@ async function findAt(transport: Transport, agent: string, own: Definition, owne
     if (isReplaced) found.push({ agent, id, marker, hasChosenId });
   }
   return found;
+}
+
+/** Also true if the agent does not say. */
+export function mayBeInMaintenance(transport: Transport, agent: string, id: string): Promise<boolean> {
+  return transport
+    .sendTo<Checks>(agent, "/v1/agent/checks", {})
+    .then(({ body }) => `_service_maintenance:${id}` in body)
+    .catch(() => true);
 }
 
 /** Ends the heartbeats of a predecessor in this thread, which would bring its instance back. */

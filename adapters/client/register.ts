@@ -2,7 +2,15 @@
 import { runDetached } from "./context.ts";
 import { isError } from "../../core/types/errors.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
-import { createOwner, findPredecessors, type Listing, type Owner, removeInstance, stopPredecessor } from "./predecessors.ts";
+import {
+  createOwner,
+  findPredecessors,
+  type Listing,
+  mayBeInMaintenance,
+  type Owner,
+  removeInstance,
+  stopPredecessor,
+} from "./predecessors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { pathTo, type Transport } from "./transport.ts";
 import { pause } from "./waiting.ts";
@@ -144,8 +152,11 @@ class RegisteredInstance {
 
   async #announce(agent: string, { Status }: Health): Promise<void> {
     const body = this.#definition.body(Status, this.#owner!.marker);
-    // The further checks of a predecessor with this ID would stay for ever.
-    const query = { "replace-existing-checks": !this.#home };
+    // The further checks of a predecessor with this ID would stay for ever. Maintenance mode is a
+    // check, too, and only an operator may end it.
+    const { id, hasChosenId } = this.#definition;
+    const replacesChecks = !this.#home && hasChosenId && !(await mayBeInMaintenance(this.#transport, agent, id));
+    const query = { "replace-existing-checks": replacesChecks };
     const { token } = await this.#transport.sendTo(agent, "/v1/agent/service/register", { method: "PUT", body, query });
     this.#registeredToken = token;
     // If the old agent cannot be told, its copy expires.

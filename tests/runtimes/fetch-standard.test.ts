@@ -6,6 +6,8 @@ import { deflateRawSync, gzipSync } from "node:zlib";
 // Under the bare name, Bun has a module of its own, without dispatchers.
 import undici from "undici/index.js";
 import { createClient as createPortableClient } from "../../adapters/client/fetch/fetch.ts";
+import { rewriteLocation } from "../../adapters/client/fetch/redirect.ts";
+import { serviceUrlOf } from "../../adapters/client/fetch/service-url.ts";
 import { serve } from "../../adapters/client/mesh/mesh.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
@@ -75,6 +77,12 @@ describe("consul.fetch and the Fetch standard", () => {
     await site.reaches("http://bank/", "web");
     await site.reaches("https://front/?http://front/", "web");
     await assert.rejects(site.said(`http://front/?https://127.0.0.1:${bank.port}/`), /redirect to the host/);
+    await assert.rejects(site.said(`http://front/?http://127.0.0.1:${bank.port}/`), /redirects a call with mutual TLS/);
+  });
+
+  it("a redirect to HTTPS by an instance with TLS keeps its scheme when it is rewritten", () => {
+    const picked = { service: "web", security: "tls", endpoint: { host: "10.0.0.1:8443", port: 8443 } };
+    assert.equal(rewriteLocation("https://10.0.0.1:8443/a", serviceUrlOf("http://web/"), picked as never), "https://web/a");
   });
 
   it("a dispatcher follows a redirect that is built from Host, with its credentials", async () => {

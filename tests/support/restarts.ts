@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
 import { createClient } from "../../adapters/client/client.ts";
+import { createAgent } from "./embedded.ts";
 import { assert, it } from "./harness.ts";
 import { startService, statusesOf } from "./service-process.ts";
 import { root, runtimeCommand, temporaryFolder } from "./system.ts";
@@ -12,9 +13,9 @@ import { waitLimit } from "./wait-limit.ts";
 /** No heartbeat comes within a test, so an instance that was wrongly removed stays away. */
 const source = `import os from "node:os";
 import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
-const { status, hostname, ...options } = JSON.parse(process.env.OPTIONS);
+const { status, hostname, agents, ...options } = JSON.parse(process.env.OPTIONS);
 if (hostname) os.hostname = () => hostname;
-await createClient({ timeout: ${waitLimit} }).register({ port: 80, ttl: "1h", check: () => status, ...options });
+await createClient({ address: agents, token: process.env.CONSUL_HTTP_TOKEN, timeout: ${waitLimit} }).register({ port: 80, ttl: "1h", check: () => status, ...options });
 console.log("registered");`;
 
 const manual = { id: "manual", ttl: "1h" };
@@ -51,7 +52,7 @@ export function testRestarts(address: () => string, management?: string): void {
       await program.said("registered");
       return program;
     }
-    return { start, statuses: () => statusesOf(address(), name, management) };
+    return { admin, start, statuses: () => statusesOf(address(), name, management) };
   }
 
   for (const [subject, [first, second, expected = ["critical"]]] of Object.entries(crashes))
@@ -61,6 +62,24 @@ export function testRestarts(address: () => string, management?: string): void {
       await start("critical", second);
       assert.deepEqual(await statuses(), expected);
     });
+
+  it("register() keeps the maintenance mode of the ID that it takes over", async (test) => {
+    const { admin, start, statuses } = await openService(test);
+    const first = await start("passing", { id: "serviced" });
+    await admin.request("/v1/agent/service/maintenance/serviced", { method: "PUT", query: { enable: "true" } });
+    await first.crash();
+    await start("passing", { id: "serviced" });
+    assert.deepEqual(await statuses(), ["critical", "passing"]);
+  });
+
+  it("register() leaves another machine's instance with the same address at the client's other agents", async (test) => {
+    const { start, statuses } = await openService(test);
+    await using home = await createAgent();
+    const place = { address: "127.0.0.1" };
+    await (await start("warning", { ...place, hostname: "other" })).crash();
+    await start("critical", { ...place, agents: [home.url, address()] });
+    assert.deepEqual(await statuses(), ["warning"]);
+  });
 
   it("register() removes only the dead one of the workers on a port, even if another is paused", async (test) => {
     const { start, statuses } = await openService(test);

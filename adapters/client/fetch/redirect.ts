@@ -33,7 +33,9 @@ export function rewriteLocation(location: string, url: ServiceUrl, picked: PickR
   // The scheme of the call stays, because a server behind a sidecar does not know of TLS.
   const { endpoint } = picked;
   const aliases = [endpoint.host, host, ...names, ...names.map((name) => `${name}:${endpoint.port}`)];
-  return aliases.some(isNamed) ? url.origin + rest : location;
+  if (!aliases.some(isNamed)) return location;
+  // The next instance of a service with HTTPS must not be one without.
+  return (isHttps && picked.security === "tls" ? `https://${names[0]}` : url.origin) + rest;
 }
 
 /** `picked` is the instance that has answered, if `hop` is in the service. */
@@ -52,9 +54,12 @@ export function nextHop(hop: Hop, header: string, picked?: PickResult): Hop {
   const schemeInUse = picked?.security === "none" ? "http:" : "https:";
   const preferred = `${target.hostname}:${target.port || (target.protocol === "http:" ? 80 : 443)}`;
   const isInstance = picked?.instances.healthy.some(({ host }) => host === preferred);
-  return isInstance && ["http:", schemeInUse].includes(target.protocol)
-    ? { kind: "service", url, preferred }
-    : externalHop(target);
+  if (isInstance && ["http:", schemeInUse].includes(target.protocol)) return { kind: "service", url, preferred };
+  if (picked?.security === "mutual-tls" && target.protocol === "http:")
+    throw new TypeError(
+      `"${service}" redirects a call with mutual TLS to ${target.origin}, without TLS. Set options.redirect to "manual"`,
+    );
+  return externalHop(target);
 }
 
 /** The `fetch` of Bun and Deno would also read a URL of `file:`. */
