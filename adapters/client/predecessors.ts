@@ -23,7 +23,7 @@ export interface Owner {
 }
 
 /** An instance at an agent. */
-export interface Listing {
+export interface AgentInstance {
   readonly agent: string;
   readonly id: string;
   readonly marker: string;
@@ -44,7 +44,12 @@ export async function createOwner(stop: () => Promise<unknown>): Promise<Owner> 
 }
 
 /** An instance with an address may have moved to any agent of the client. */
-export async function findPredecessors(transport: Transport, home: string, own: Definition, owner: Owner): Promise<Listing[]> {
+export async function findPredecessors(
+  transport: Transport,
+  home: string,
+  own: Definition,
+  owner: Owner,
+): Promise<AgentInstance[]> {
   const others = own.address ? transport.addresses.filter((agent) => agent !== home) : [];
   const found = await Promise.all([
     findAt(transport, home, own, owner, {}).catch((error: ConsulError) => {
@@ -61,7 +66,7 @@ export async function findPredecessors(transport: Transport, home: string, own: 
 
 async function findAt(transport: Transport, agent: string, own: Definition, owner: Owner, options: RequestOptions) {
   const read = async <Body>(path: string) => (await transport.sendTo<Body>(agent, `/v1/agent/${path}`, options)).body;
-  const found: Listing[] = [];
+  const found: AgentInstance[] = [];
   let services: Services | undefined;
   for (const { Notes, ServiceID: id } of Object.values(await read<Checks>("checks"))) {
     const [marker, tag, loopbackPort, network] = markerPattern.exec(Notes) ?? [];
@@ -92,12 +97,12 @@ export function mayBeInMaintenance(transport: Transport, agent: string, id: stri
 }
 
 /** Ends the heartbeats of a predecessor in this thread, which would bring its instance back. */
-export async function stopPredecessor({ marker }: Listing): Promise<void> {
+export async function stopPredecessor({ marker }: AgentInstance): Promise<void> {
   await stoppers.get(marker)?.();
 }
 
 /** Leaves the instance if a successor has taken over its ID. */
-export async function removeInstance(transport: Transport, { agent, id, marker, hasChosenId }: Listing): Promise<void> {
+export async function removeInstance(transport: Transport, { agent, id, marker, hasChosenId }: AgentInstance): Promise<void> {
   const checks = hasChosenId ? (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {})).body : {};
   if (checks[`service:${id}`]?.Notes.endsWith(marker) === false) return;
   await transport.sendTo(agent, pathTo("/v1/agent/service/deregister/", id), { method: "PUT" }).catch((error: ConsulError) => {

@@ -5,7 +5,7 @@ import { type Definition, parseRegistration, processTag, type RegistrationOption
 import {
   createOwner,
   findPredecessors,
-  type Listing,
+  type AgentInstance,
   mayBeInMaintenance,
   type Owner,
   removeInstance,
@@ -115,7 +115,7 @@ class RegisteredInstance {
       await this.#announce(agent, health);
       return found;
     });
-    const replace = async (predecessor: Listing): Promise<void> => {
+    const replace = async (predecessor: AgentInstance): Promise<void> => {
       await stopPredecessor(predecessor);
       if (predecessor.id !== id || predecessor.agent !== this.#home) await removeInstance(transport, predecessor);
     };

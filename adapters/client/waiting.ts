@@ -3,7 +3,7 @@
 const backoffMin = 100;
 const backoffMax = 5000;
 /** A timer with a longer delay would fire at once. */
-const delayMax = 2 ** 31 - 1;
+export const delayMax: number = 2 ** 31 - 1;
 
 /**
  * A controller that also aborts with any of `parents`. Its owner aborts it in the end, which

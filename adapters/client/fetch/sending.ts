@@ -1,11 +1,9 @@
 /** One attempt: where it goes, and what its failure proves. */
 import { ConsulError } from "../errors.ts";
+import { delayMax } from "../waiting.ts";
 import type { Endpoint } from "./balancer.ts";
 import { isReplayable, withNativeBody } from "./body.ts";
 import type { FetchClientOptions } from "./types.ts";
-
-/** A timer with a longer delay would fire at once. */
-export const timeoutMax: number = 2 ** 31 - 1;
 
 /** Where an attempt goes, and how it is secured. */
 export interface Destination {
@@ -59,7 +57,7 @@ export async function sendWithFetch(url: string, given: RequestInit, timeout: nu
   // `document`, and workerd imitates most of their other globals.
   if (!("indexedDB" in globalThis)) init.redirect = "manual";
   const expire = () => limit.abort(new AttemptError("timeout"));
-  const timer = timeout > 0 ? setTimeout(expire, Math.min(timeout, timeoutMax)) : undefined;
+  const timer = timeout > 0 ? setTimeout(expire, Math.min(timeout, delayMax)) : undefined;
   try {
     return await fetch(url, init);
   } catch (cause) {

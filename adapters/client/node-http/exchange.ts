@@ -3,7 +3,8 @@ import { Buffer } from "node:buffer";
 import type { Writable } from "node:stream";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { isBlobLike, readerOf } from "../fetch/body.ts";
-import { AttemptError, timeoutMax } from "../fetch/sending.ts";
+import { AttemptError } from "../fetch/sending.ts";
+import { delayMax } from "../waiting.ts";
 import type { EncodedRequest } from "./request.ts";
 import { type ResponseHead, toResponse } from "./response.ts";
 
@@ -69,7 +70,7 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
     if (signal?.aborted) return onAbort();
     signal?.addEventListener("abort", onAbort);
     const expire = (): void => fail(new AttemptError("timeout"));
-    if (timeout < timeoutMax) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
+    if (timeout < delayMax) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
     if (!isUploading) return void outgoing.end(body);
     const onProgress = () => (received?.status ?? 0) < 300 && timer?.refresh();
     upload(request, outgoing, onProgress).then((isSent) => (isUploading = !isSent), fail);
