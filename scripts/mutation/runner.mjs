@@ -1,0 +1,139 @@
+// Stryker's test runner for our bundles of node:test files. It runs in Stryker's copy of the clone.
+//
+// The ID of a test is the JSON of `{ file, name, millis }`. The name "" stands for the whole file,
+// which covers the code that runs outside of its tests, as in a `before` hook.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { commandOf } from "../testing/commands.mjs";
+import { runJob, stopAllJobs } from "../testing/job.mjs";
+import { schedule } from "../testing/schedule.mjs";
+
+/** The time of a test without a mutant gives the time after which it counts as hanging. */
+const timeoutMillisOf = (millis) => 3 * millis + 5000;
+/** Covers the start of a process, and the hooks of its file. */
+const startMillisMax = 15_000;
+
+const outdir = resolve(".build", "tests");
+const totalMillis = (tests) => tests.reduce((sum, { millis }) => sum + millis, 0);
+const logPathOf = (file) => join(outdir, `${file}.jsonl`);
+const readLog = (file) =>
+  readFileSync(logPathOf(file), "utf8")
+    .split("\n")
+    .filter(Boolean)
+    .map((line) => JSON.parse(line));
+
+/** Runs a test file until its first failure. */
+async function runFile(file, { flags = [], env }) {
+  const job = await commandOf({ runtime: "node", runner: "node", env: { NODE_COMPILE_CACHE: join(outdir, "cache"), ...env } });
+  const hooks = pathToFileURL(join(import.meta.dirname, "hooks.mjs"));
+  const ownFlags = ["--single-threaded-gc", "--import", hooks.href, `--test-reporter=${hooks.href}`];
+  return runJob({ command: [process.execPath, ...ownFlags, ...flags, join(outdir, `${file}.test.mjs`)], env: job.env });
+}
+
+/** Runs some tests of one file, with a mutant or without. */
+function runTests(tests, mutantId = "") {
+  const [{ file, name }] = tests;
+  const timeouts = readLog(file).filter((entry) => "millis" in entry);
+  const timeoutsPath = join(outdir, `timeouts-${process.pid}.json`);
+  writeFileSync(
+    timeoutsPath,
+    JSON.stringify(
+      timeouts.sort((left, right) => left.millis - right.millis).map(({ name, millis }) => [name, timeoutMillisOf(millis)]),
+    ),
+  );
+  return runFile(file, {
+    flags: name === "" ? [] : tests.map(({ name }) => `--test-name-pattern=^${RegExp.escape(name)}$`),
+    env: {
+      __STRYKER_ACTIVE_MUTANT__: mutantId,
+      MUTATION_TIMEOUTS: timeoutsPath,
+      TEST_TIMEOUT: String((timeoutMillisOf(totalMillis(tests)) + startMillisMax) / 1000),
+    },
+  });
+}
+
+async function build(files) {
+  const load = (path) => import(pathToFileURL(resolve("scripts", path)));
+  const [{ bundleTests, needsProgram }, { prepareProgram }] = await Promise.all(
+    ["testing/bundle.mjs", "setup/program.mjs"].map(load),
+  );
+  mkdirSync(outdir, { recursive: true });
+  const bundles = await bundleTests(
+    files.map((name) => ({ name, tests: [name] })),
+    outdir,
+  );
+  if ([...bundles.values()].some(({ imports }) => needsProgram(imports))) await prepareProgram("node");
+}
+
+/** Runs all tests without a mutant, and finds those that reach each mutant. */
+async function dryRun(files) {
+  await build(files);
+  const [tests, perTest] = [[], {}];
+  await schedule(files, async (file) => {
+    writeFileSync(logPathOf(file), "");
+    const env = {
+      MUTATION_LOG: logPathOf(file),
+      NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "coverage.cjs"))}`,
+    };
+    const { status, output, seconds } = await runFile(file, { env });
+    for (const [name, entries] of Map.groupBy([{ name: "", millis: seconds * 1000 }, ...readLog(file)], ({ name }) => name)) {
+      const millis = Math.ceil(totalMillis(entries.filter((entry) => "millis" in entry)));
+      const id = JSON.stringify({ file, name, millis });
+      // These are the numbers of Stryker's TestStatus.
+      const result = name === "" && status !== 0 ? { status: 1, failureMessage: output } : { status: 0 };
+      tests.push({ id, name: `${file} ${name}`, timeSpentMs: millis, ...result });
+      perTest[id] = Object.fromEntries(entries.filter((entry) => "mutantId" in entry).map(({ mutantId }) => [mutantId, 1]));
+    }
+  });
+  return { status: "complete", tests, mutantCoverage: { static: {}, perTest } };
+}
+
+/** Groups tests by their file. The quickest group comes first. */
+function groupByFile(tests) {
+  const groups = [...Map.groupBy(tests, ({ file }) => file).values()];
+  return groups
+    .map((group) => (group.some(({ name }) => name === "") ? group.filter(({ name }) => name === "") : group))
+    .sort((left, right) => totalMillis(left) - totalMillis(right));
+}
+
+/** The IDs of the tests that have passed without a mutant and without the rest of their file. */
+const independent = new Set();
+
+/** Resolves with the output of a failure that the mutant has caused. */
+async function findFailure(tests, mutantId) {
+  const { status, output } = await runTests(tests, mutantId);
+  if (status === 0) return undefined;
+  const [{ file, name }] = tests;
+  if (name === "") return output;
+  // A test that needs an earlier one fails without the mutant, too. Then the whole file decides.
+  const failed = tests.filter(({ name }) => output.includes(`FAILED ${JSON.stringify(name)}`));
+  const suspects = failed.length > 0 ? failed : tests;
+  const id = JSON.stringify(suspects);
+  if (independent.has(id) || (await runTests(suspects)).status === 0) {
+    independent.add(id);
+    return output;
+  }
+  return findFailure([{ file, name: "", millis: totalMillis(readLog(file).filter((entry) => "millis" in entry)) }], mutantId);
+}
+
+async function mutantRun({ activeMutant, testFilter }) {
+  const nrOfTests = testFilter.length;
+  for (const tests of groupByFile(testFilter.map((id) => JSON.parse(id)))) {
+    const output = await findFailure(tests, activeMutant.id);
+    if (output !== undefined)
+      return { status: "killed", killedBy: [], failureMessage: `${tests[0].file}: ${output.slice(-1000)}`, nrOfTests };
+  }
+  return { status: "survived", nrOfTests };
+}
+
+function createRunner({ nodeTest }) {
+  return {
+    capabilities: () => ({ reloadEnvironment: true }),
+    dryRun: () => dryRun(nodeTest.files),
+    mutantRun,
+    dispose: async () => void stopAllJobs(),
+  };
+}
+createRunner.inject = ["options"];
+
+export const strykerPlugins = [{ kind: "TestRunner", name: "node-test", factory: createRunner }];
