@@ -14,7 +14,7 @@ await runScript("playground", async () => {
   const file = resolve(given ?? join(root, "docs/playground.html"));
   await installPackages({ dev: true });
   process.chdir(root);
-  const { html } = await import("./build-playground.mjs");
+  const { html } = await import("./build/playground.mjs");
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, html);
   console.log(`${file}: ${Math.round(Buffer.byteLength(html) / 1000)} kB`);

@@ -1,4 +1,4 @@
-/** The built page. scripts/build-page.mjs replaces this module while the program is bundled. */
+/** The built page. scripts/build/page.mjs replaces this module while the program is bundled. */
 export interface Bundle {
   /** A hash of all files. */
   readonly version: string;

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
-import { common } from "../build-options.mjs";
+import { common } from "../build/options.mjs";
 import { commandsPage } from "./commands.mjs";
 import { configurationPage } from "./configuration.mjs";
 import { httpApiPage } from "./http-api.mjs";

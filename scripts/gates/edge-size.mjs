@@ -1,6 +1,6 @@
 // The Durable Object stays small, and leaves out the gossip that it cannot use.
 import { build } from "esbuild";
-import { common } from "../build-options.mjs";
+import { common } from "../build/options.mjs";
 
 const bytesMax = 1_160_000;
 const gossipBytesMax = 2_000;

@@ -27,7 +27,7 @@ const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
 const importLinter = async (name) => join(await installTool("import-linters"), "node_modules/.bin", name);
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
-const everything = () => [...program(), ...sources(["tests", "scripts", "deploy", ".ci"])];
+const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
 const code = () => everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$/.test(file));
 const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
 const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];
@@ -44,11 +44,7 @@ export const gates = {
   style: {
     async "functions of at most 70 lines"() {
       const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
-      return search(
-        [...program(), ...sources(["scripts/playground", "tests/simulator"], /\.tsx?$/)],
-        longFunctions,
-        plantedLongFunction,
-      );
+      return search([...program(), ...sources(["playground", "tests/simulator"], /\.tsx?$/)], longFunctions, plantedLongFunction);
     },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "no retired word is used": () => {
@@ -92,7 +88,7 @@ export const gates = {
   },
   imports: {
     "imports go down, and folders form no circle": async () =>
-      run([await importLinter("depcruise"), "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
+      run([await importLinter("depcruise"), "--config", "scripts/gates/imports.cjs", "core", "adapters", "plugins"]),
   },
   unused: {
     "no unused export, file or dependency": async () => run([await importLinter("knip"), "--no-progress"]),
@@ -124,7 +120,7 @@ async function lintPackage() {
   const tools = join(await installTool("package-linters"), "node_modules/.bin");
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   try {
-    const failures = run(scriptCommand("scripts/package.mjs", folder));
+    const failures = run(scriptCommand("scripts/packaging/package.mjs", folder));
     if (failures.length > 0) return failures;
     const tarball = join(folder, readdirSync(folder)[0]);
     return [

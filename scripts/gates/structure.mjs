@@ -1,7 +1,7 @@
 // Rules for the layout of the program, and for the documents that describe it.
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { layers } from "../layers.cjs";
+import { layers } from "./layers.cjs";
 
 const coreFoldersMax = 24;
 const filesPerFolderMax = 25;

@@ -9,7 +9,7 @@ import { runtimePath, scriptCommand } from "./runtimes.mjs";
 
 /** Installs and builds in another process, whose memory an agent then does not keep. */
 export function prepare() {
-  const [program, ...args] = scriptCommand(join(root, "scripts/prepare.mjs"));
+  const [program, ...args] = scriptCommand(join(root, "scripts/setup/prepare.mjs"));
   // The build is the same on every runtime, but some systems package Node without npm.
   const env = { ...process.env, CONSUL_RUNTIME: findProgram("npm") ? thisRuntime : chosenRuntime() };
   if (spawnSync(program, args, { cwd: root, env, stdio: ["ignore", "ignore", "inherit"] }).status !== 0) process.exit(1);

@@ -12,7 +12,7 @@ export async function prepareProgram(runtime) {
   await withLock("build", () => {
     if (!isBuildStale()) return;
     console.error("consul: building...");
-    const [command, ...args] = scriptCommand("scripts/build.mjs");
+    const [command, ...args] = scriptCommand("scripts/build/build.mjs");
     run(command, args, { cwd: root });
   });
 }

@@ -45,7 +45,7 @@ export async function commandOf(job, bundle) {
     CONSUL_AS_BUILT: "1",
     ...job.env,
   };
-  if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/check.mjs"), job.gate), env };
+  if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env };
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
   const command = [await runtimePath(job.runner), ...runners[job.runner].args, bundle];

@@ -4,7 +4,19 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, s
 import { join } from "node:path";
 import { sourcePaths } from "../gates/sources.mjs";
 
-const sourceFolders = ["core", "adapters", "plugins", "tests", "scripts", "deploy", "docs", "examples", ".ci", ".github"];
+const sourceFolders = [
+  "core",
+  "adapters",
+  "plugins",
+  "tests",
+  "playground",
+  "scripts",
+  "deploy",
+  "docs",
+  "examples",
+  ".ci",
+  ".github",
+];
 /** A test builds this file, which must not invalidate the results of its own run. */
 const builtPlayground = "docs/playground.html";
 /** These variables change what a job tests, or when it fails. */

@@ -11,10 +11,9 @@ export async function runtimeVersions() {
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
 export async function installSystemPrograms(tier) {
   for (const name of runtimeNames) await runtimePath(name);
-  const ofTier =
-    tier === "long" ? ["scripts/nomad-and-vault", "scripts/kubernetes", "scripts/wine"] : ["scripts/kubernetes --helm"];
-  const programs = tier === "long" ? "scripts/programs --long" : "scripts/programs";
-  for (const script of [programs, "scripts/peers", "scripts/go-client", "scripts/promtool", "scripts/minio", ...ofTier])
-    if (spawnSync(script, { shell: true, stdio: ["ignore", "ignore", "inherit"] }).status !== 0)
-      console.error(`test: ${script} failed; the tests that need its programs are skipped`);
+  const ofTier = tier === "long" ? ["nomad-and-vault", "kubernetes", "wine"] : ["kubernetes --helm"];
+  const programs = tier === "long" ? "programs --long" : "programs";
+  for (const script of [programs, "consul", "go-client", "promtool", "minio", ...ofTier])
+    if (spawnSync(`scripts/peers/${script}`, { shell: true, stdio: ["ignore", "ignore", "inherit"] }).status !== 0)
+      console.error(`test: scripts/peers/${script} failed; the tests that need its programs are skipped`);
 }

@@ -1,8 +1,8 @@
 /** The playground's shell against its cluster. tests/targets has the page around it. */
-import { type Cluster, startCluster } from "../../scripts/playground/cluster/cluster.ts";
-import { clientOver, loopbackFetch } from "../../scripts/playground/cluster/loopback.ts";
-import { Session } from "../../scripts/playground/page/session.ts";
-import { createFiles } from "../../scripts/playground/shell/files.ts";
+import { type Cluster, startCluster } from "../../playground/cluster/cluster.ts";
+import { clientOver, loopbackFetch } from "../../playground/cluster/loopback.ts";
+import { Session } from "../../playground/page/session.ts";
+import { createFiles } from "../../playground/shell/files.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { webCrypto } from "../../adapters/web/crypto.ts";
 import { webHost } from "../../adapters/web/host.ts";

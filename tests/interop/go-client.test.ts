@@ -1,6 +1,6 @@
 /**
  * The tests of Consul 1.8.7's official Go client, unchanged. Most of them start the `consul` that
- * they find on the PATH. `scripts/go-client` compiles them.
+ * they find on the PATH. `scripts/peers/go-client` compiles them.
  *
  *   GO_TESTS='Lock|Semaphore' scripts/test go-client    only the tests whose names match
  *   GO_AGAINST=real scripts/test go-client              against the real Consul

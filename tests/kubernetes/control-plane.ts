@@ -1,5 +1,5 @@
 /**
- * The real control plane of Kubernetes, from scripts/kubernetes: etcd, the API server with RBAC,
+ * The real control plane of Kubernetes, from scripts/peers/kubernetes: etcd, the API server with RBAC,
  * service account tokens and Pod Security admission, and optionally the controllers. It needs no
  * root, and runs no Pod.
  */
@@ -39,7 +39,7 @@ export const kubernetesProgram = (name: Program): string =>
 export function missingControlPlane(): string | false {
   const missing = programs.find((name) => !existsSync(kubernetesProgram(name)));
   if (missing === undefined) return false;
-  const reason = `${missing} is missing (scripts/kubernetes installs it)`;
+  const reason = `${missing} is missing (scripts/peers/kubernetes installs it)`;
   if (process.env["CI"] === "true") throw new Error(reason);
   console.log(`SKIPPED: ${reason}`);
   return reason;

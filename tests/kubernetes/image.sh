@@ -4,7 +4,7 @@
 set -eu
 clone=$1
 shift
-. "$clone/scripts/debian.sh"
+. "$clone/scripts/peers/debian.sh"
 
 # No registry is asked. Docker's own base is also Debian's variant "minbase".
 base=docker.io/library/debian:12-slim

@@ -1,6 +1,6 @@
 /**
  * The programs that this one is compared with: real Consul and Serf, from the folder $PEERS or
- * ~/.peers (`scripts/peers` installs them).
+ * ~/.peers (`scripts/peers/consul` installs them).
  */
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
@@ -14,7 +14,7 @@ type Found = { readonly path: string } | { readonly missing: string };
 
 /** The program's path, or why there is none. On CI (CI=true) a missing program is an error. */
 export function findPeer(name: PeerName): Found {
-  const missing = `the real ${name === "consul" ? "Consul" : "Serf"} is not there (scripts/peers brings it)`;
+  const missing = `the real ${name === "consul" ? "Consul" : "Serf"} is not there (scripts/peers/consul brings it)`;
   return findAmongPeers([`bin/${name}`, name], missing);
 }
 
@@ -32,38 +32,38 @@ export function findConsul121(): Found {
 
 /** Like {@link findPeer}, for the compiled tests of a package of Consul's Go client. */
 export function findGoTests(goPackage: string): Found {
-  const missing = "the tests of Consul's Go client are not there (scripts/go-client compiles them)";
+  const missing = "the tests of Consul's Go client are not there (scripts/peers/go-client compiles them)";
   return findAmongPeers([`${goSource}/${goPackage}/tests`], missing);
 }
 
 /** Like {@link findPeer}, for a file of Consul's source. */
 export function findGoSource(file: string): Found {
-  return findAmongPeers([`${goSource}/${file}`], "Consul's source is not there (scripts/go-client brings it)");
+  return findAmongPeers([`${goSource}/${file}`], "Consul's source is not there (scripts/peers/go-client brings it)");
 }
 
 /** Like {@link findPeer}, for two programs that depend on Consul. */
 export function findNomadOrVault(name: "nomad" | "vault"): Found {
-  return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/nomad-and-vault brings it)`);
+  return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/peers/nomad-and-vault brings it)`);
 }
 
 /** Like {@link findPeer}, for a server with the API of S3. */
 export function findMinio(): Found {
-  return findAmongPeers(["minio/bin/minio"], "MinIO is not there (scripts/minio brings it)");
+  return findAmongPeers(["minio/bin/minio"], "MinIO is not there (scripts/peers/minio brings it)");
 }
 
 /** Like {@link findPeer}, for the program that renders the chart. */
 export function findHelm(): Found {
-  return findAmongPeers(["kubernetes/bin/helm"], "Helm is not there (scripts/kubernetes --helm brings it)");
+  return findAmongPeers(["kubernetes/bin/helm"], "Helm is not there (scripts/peers/kubernetes --helm brings it)");
 }
 
 /** Like {@link findPeer}, for the program that checks the rules of Prometheus. */
 export function findPromtool(): Found {
-  return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/promtool brings it)");
+  return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/peers/promtool brings it)");
 }
 
 /** Like {@link findPeer}, for the file that marks a complete installation of Wine. */
 export function findWine(): Found {
-  return findAmongPeers(["wine/installed"], "Wine is not there (scripts/wine brings it)");
+  return findAmongPeers(["wine/installed"], "Wine is not there (scripts/peers/wine brings it)");
 }
 
 function findAmongPeers(candidates: readonly string[], missing: string): Found {

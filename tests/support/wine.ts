@@ -1,5 +1,5 @@
 /**
- * Runs Windows programs from a test on Linux, with the Wine that scripts/wine installs. They see no
+ * Runs Windows programs from a test on Linux, with the Wine that scripts/peers/wine installs. They see no
  * file and no variable of Linux, because /bin/sh, /proc or $SHELL would hide a fault.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
@@ -72,7 +72,7 @@ export class Wine {
     for (const file of ["system.reg", "user.reg", "userdef.reg"]) copyFileSync(join(template, file), join(this.#prefix, file));
     writeFileSync(join(this.#prefix, ".update-timestamp"), "disable\n");
     mkdirSync(join(this.#prefix, "dosdevices"));
-    // scripts/wine explains the second name.
+    // scripts/peers/wine explains the second name.
     for (const name of ["c:", "wineharddiskvolume1"]) symlinkSync(this.drive, join(this.#prefix, "dosdevices", name));
     this.#shareNpmRegistry();
     // Wine's processes leave the process group that the test runner kills.

@@ -124,7 +124,7 @@ describe("the sources without one plugin", () => {
     it(`the sources without the ${name} plugin compile, pass the tutorial and reject its features`, async (test) => {
       test.after(() => copyFromClone(`plugins/${name}`, ...lists));
       remove(name);
-      await Promise.all([node(compiler, "--incremental", "--tsBuildInfoFile", "types.json"), node("scripts/build.mjs")]);
+      await Promise.all([node(compiler, "--incremental", "--tsBuildInfoFile", "types.json"), node("scripts/build/build.mjs")]);
       await passTutorial(plugin);
       await refuseRequests(name, plugin);
       await refuseFlags(name, plugin);

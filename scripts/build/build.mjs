@@ -1,0 +1,129 @@
+// Builds dist/, which has the program with one entry per runtime. scripts/prepare runs this script.
+import { isAscii } from "node:buffer";
+import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { build } from "esbuild";
+import { common } from "./options.mjs";
+import { filesBelow, root } from "../setup/process.mjs";
+
+process.chdir(root);
+const outdir = resolve("dist.new");
+
+/** An agent loads about 150 chunks, and few of them need a `require` of their own. */
+function defineRequireIfUsed(file) {
+  const code = readFileSync(file, "utf8");
+  if (/\brequire\b/.test(code)) writeFileSync(file, `${common.banner.js}\n${code}`);
+}
+
+/** Spares Bun the time and memory to transpile a file again. Bun then reads the file as Latin-1. */
+function markAsBuilt(file) {
+  const code = readFileSync(file);
+  if (isAscii(code)) writeFileSync(file, `// @bun\n${code}`);
+}
+
+const entryPoints = {};
+for (const runtime of ["node", "bun", "deno"]) {
+  for (const [name, file] of [
+    ["consul", "main"],
+    ["embed", "embed"],
+  ]) {
+    const source = `adapters/${runtime}/${file}.ts`;
+    if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;
+  }
+}
+// The other entries of the package are the same for all runtimes. All entries share chunks. So
+// there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
+const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
+for (const { types, default: built } of Object.values(exports)) entryPoints[basename(built, ".mjs")] ??= types;
+// Builds into another folder first, and then moves it. A program that starts in the meantime
+// finds either the complete old build or the complete new one.
+const stampedBefore = Date.now() / 1000;
+rmSync(outdir, { recursive: true, force: true });
+// The rendezvous server is one file without `node:` imports, because it also runs at the edge.
+const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
+// Browsers and workerd have chunks of their own, which import no `node:` module either.
+await build({
+  ...common,
+  entryPoints: {
+    web,
+    edge,
+    ...Object.fromEntries(["plugin", "features", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
+  },
+  outdir,
+  platform: "browser",
+  chunkNames: "chunks/web-[hash]",
+  banner: {},
+  minify: true,
+});
+const portable = { ...common, outdir, platform: "neutral", splitting: false, banner: {} };
+await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
+await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
+// Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
+const define = { "globalThis.process.getBuiltinModule": "undefined" };
+await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define });
+const { metafile } = await build({
+  ...common,
+  metafile: true,
+  banner: {},
+  // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
+  entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
+  outdir,
+  chunkNames: "chunks/[name]-[hash]",
+  minifySyntax: true,
+  minifyWhitespace: true,
+  // Node prints the whole line that threw an uncaught error, above its message.
+  lineLimit: 200,
+});
+for (const file of Object.keys(metafile.outputs).map((path) => resolve(path))) {
+  defineRequireIfUsed(file);
+  markAsBuilt(file);
+}
+// Jest, and Node before 20.19, cannot `require` an ES module. Jest also refuses `import()`.
+const commonJs = {
+  format: "cjs",
+  outExtension: { ".js": ".cjs" },
+  supported: { "dynamic-import": false },
+  lineLimit: 200,
+  banner: { js: '"use strict";' },
+};
+await build({
+  ...portable,
+  ...commonJs,
+  entryPoints: ["client", "fetch"].map((name) => join(outdir, `${name}.mjs`)),
+  minify: true,
+});
+await build({
+  ...portable,
+  ...commonJs,
+  entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
+  platform: "node",
+  // Only `createRequire` gets it, which also takes a path.
+  define: { "import.meta.url": "__filename" },
+  minifySyntax: true,
+  minifyWhitespace: true,
+});
+const nodeFlags = ["adapters/node/launcher/node-flags.ts"];
+await build({ ...common, entryPoints: nodeFlags, outdir, splitting: false, banner: {} });
+await build({
+  entryPoints: ["adapters/node/launcher/launcher.ts"],
+  outfile: join(outdir, "consul.cjs"),
+  format: "cjs",
+  platform: "node",
+  bundle: true,
+  // npm writes its wrappers for Windows from this line.
+  banner: { js: "#!/usr/bin/env node" },
+});
+chmodSync(join(outdir, "consul.cjs"), 0o755);
+// The entry for Bun whose processes are called "consul agent".
+writeFileSync(join(outdir, "consul"), '// @bun\nimport "./consul.cjs";\n');
+// Bun gets these instead of the settings in the current folder. Windows has no /dev/null.
+writeFileSync(join(outdir, ".empty.toml"), "");
+writeFileSync(join(outdir, ".empty.json"), "{}");
+const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
+const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), "package.json", "package-lock.json"];
+// Some editors lock a file with a symbolic link that leads nowhere.
+writeFileSync(join(outdir, ".built"), sources.filter(existsSync).join("\n"));
+// A file that changed during the build must count as newer than the build.
+utimesSync(join(outdir, ".built"), stampedBefore, stampedBefore);
+rmSync(resolve("dist"), { recursive: true, force: true });
+renameSync(outdir, resolve("dist"));

@@ -1,0 +1,97 @@
+// The program behind scripts/release, which has the usage.
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { verifySignature } from "../executables/code-signature.mjs";
+import { targets } from "../executables/targets.mjs";
+import { currentVersion, staleVersions, versionedFiles } from "../gates/version.mjs";
+import { executableLicences } from "./licences.mjs";
+import { root, run } from "../setup/process.mjs";
+import { runScript, runtimePath } from "../setup/runtimes.mjs";
+
+const work = join(root, `.build/release-${process.pid}`);
+const seconds = process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000);
+
+/** Writes a compressed archive with one folder, `top`, which `fill` gets the path of. */
+function archive(file, top, fill) {
+  mkdirSync(join(work, top), { recursive: true });
+  fill(join(work, top));
+  const sameEverywhere = ["--sort=name", "--owner=root:0", "--group=root:0", "--mode=go=rX", `--mtime=@${seconds}`];
+  run("tar", [...sameEverywhere, "-czf", file, top], { cwd: work });
+  rmSync(work, { recursive: true });
+}
+
+/** The tar of macOS and Windows lacks the options that make an archive reproducible. */
+function requireGnuTar() {
+  if (!run("tar", ["--version"]).includes("GNU tar"))
+    throw new Error("a release needs GNU tar, but PATH has another tar; build on Linux, or put GNU tar first in PATH");
+}
+
+/** The documents name the runtime that the packages contain, and the tests ran on that one. */
+async function requirePinnedBun() {
+  const pinned = JSON.parse(readFileSync("scripts/toolchain/bun/package.json", "utf8")).dependencies.bun;
+  const found = run(await runtimePath("bun"), ["--version"]).trim();
+  if (found !== pinned) throw new Error(`a release needs Bun ${pinned}, but PATH has ${found}; remove that one from PATH`);
+}
+
+/** Linux with glibc gets the packages for servers. Other systems get the executable alone. */
+function buildForTarget(target, { folder, name }) {
+  const executable = run("scripts/executable", ["bun", "--target", target]).trim();
+  if (target.startsWith("darwin")) verifySignature(readFileSync(executable));
+  if (/^linux-\w+$/.test(target)) return run("scripts/server-package", ["--executable", executable, folder]);
+  archive(join(folder, `${name}-${target.replace("x64", "amd64")}.tar.gz`), name, (top) => {
+    cpSync(executable, join(top, "bin", basename(executable)));
+    writeFileSync(join(top, "copyright"), `${readFileSync("LICENSE", "utf8")}\n${executableLicences(readFileSync(executable))}`);
+  });
+}
+
+function buildSite({ folder, name }) {
+  archive(join(folder, `${name}-site.tar.gz`), `${name}-site`, (top) => run("scripts/site", ["--output", top]));
+}
+
+/** A packaged chart is an archive of its folder, so a release needs no Helm. */
+function buildChart({ folder, name }) {
+  archive(join(folder, `${name}-chart.tgz`), "proconsul", (top) => cpSync("deploy/helm", top, { recursive: true }));
+}
+
+function checksums(folder) {
+  const sumOf = (file) => createHash("sha256").update(readFileSync(file)).digest("hex");
+  return readdirSync(folder)
+    .sort()
+    .map((file) => `${sumOf(join(folder, file))}  ${file}\n`)
+    .join("");
+}
+
+await runScript("release", async () => {
+  const options = { target: { type: "string", multiple: true, default: targets } };
+  const { values, positionals } = parseArgs({ options, allowPositionals: true });
+  const unknown = values.target.find((target) => !targets.includes(target));
+  if (unknown !== undefined) throw new Error(`"${unknown}" is no target; choose ${targets.join(", ")}`);
+  const folder = resolve(positionals[0] ?? join(root, ".build/release"));
+  process.chdir(root);
+  process.on("exit", () => rmSync(work, { recursive: true, force: true }));
+  const stale = versionedFiles().flatMap(staleVersions);
+  if (stale.length > 0) throw new Error(stale.join("\n"));
+  requireGnuTar();
+  await requirePinnedBun();
+
+  if (positionals.length === 0) rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty; empty it, or name another folder`);
+  const release = { folder, name: `proconsul-${currentVersion()}` };
+  const steps = [
+    ["the npm package", () => run("scripts/package", [folder])],
+    ["the Helm chart", () => buildChart(release)],
+    ["the playground", () => run(process.execPath, ["scripts/playground.mjs", join(folder, `${release.name}-playground.html`)])],
+    ["the site", () => buildSite(release)],
+    ...values.target.map((target) => [target, () => buildForTarget(target, release)]),
+  ];
+  for (const [title, build] of steps) {
+    console.error(`release: building ${title}...`);
+    build();
+  }
+  // This file comes last, so a folder without it is no whole release.
+  writeFileSync(join(folder, "SHA256SUMS"), checksums(folder));
+  console.log(folder);
+});
