@@ -43,10 +43,6 @@ export const areas = {
   },
   client: {
     sources: ["adapters/client"],
-    tests: [
-      "adapters/client/",
-      "program/client-",
-      ...["agent-queue", "balancer", "fetch", "mesh", "other-clients", "sender"].map((name) => `runtimes/${name}`),
-    ],
+    tests: ["adapters/client/", "program/client-", "tests/client/"],
   },
 };

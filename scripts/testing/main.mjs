@@ -49,7 +49,7 @@ function parseOptions() {
   };
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
-    const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, ""));
+    const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
     const tier = values.long ? "long" : values.all ? "all" : "default";
     if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };

@@ -32,15 +32,15 @@ const rows = [
   { files: /^kubernetes\//, once: "long" },
   // These are the slowest files whose subject also has a quicker test in --all.
   { files: /^interop\/(?:go-client|shop|gossip-encryption|metrics|federation|two-datacenters|move-and-undo)$/, once: "long" },
-  { files: /^console\/(?:keys|night|traps|limits)$/, once: "long" },
+  { files: /^ui\/(?:keys|night|traps|limits)$/, once: "long" },
   // It installs VitePress, and builds the whole site.
-  { files: /^console\/docs-site$/, once: "long" },
+  { files: /^ui\/docs-site$/, once: "long" },
   { files: /^clusters\/(?:tutorials|large-writes|identity)$/, once: "long" },
   // It builds everything, and each part has a test in --all.
   { files: /^targets\/release$/, once: "long" },
 
   { files: /^(?:interop|targets)\//, once: "all" },
-  { files: /^console\//, once: "all" },
+  { files: /^ui\//, once: "all" },
   { files: /^threats\/table$/, once: "default" },
   { files: /^threats\//, once: "all" },
   { files: /^recordings\//, once: "all", everywhere: "long" },
@@ -71,22 +71,23 @@ const rows = [
   },
   { files: /^program\//, once: "all", everywhere: "long" },
 
-  // These are the contracts of the ports. The rest of the folder connects several whole agents.
+  // These are the contracts of the ports.
   {
-    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|paused|keep-alive|early-reset|stop-events|embed)$/,
+    files: /^runtimes\/(?:runtimes|tls|storage|http-limits|shortage|paused|keep-alive|early-reset|stop-events)$/,
     once: "default",
     everywhere: "all",
   },
   { files: /^runtimes\/disk-faults$/, once: "all", everywhere: "long" },
-  { files: /^runtimes\//, once: "all", everywhere: "all" },
+  { files: /^embedded\/embed$/, once: "default", everywhere: "all" },
+  { files: /^(?:runtimes|embedded|client)\//, once: "all", everywhere: "all" },
   { files: /^tutorials\//, once: "default", everywhere: "all" },
 
   // A simulated history is the same on every runtime, which the tests of determinism prove.
-  { files: /^sim\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
-  { files: /^sim\/(?:seeds|mutants-fit)$/, once: "default" },
-  { files: /^sim\/(?:.*mutations|log|effects|command)$/, once: "long" },
-  { files: /^sim\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
-  { files: /^sim\//, once: "all" },
+  { files: /^simulations\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
+  { files: /^simulations\/(?:seeds|mutants-fit)$/, once: "default" },
+  { files: /^simulations\/(?:.*mutations|log|effects|command)$/, once: "long" },
+  { files: /^simulations\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
+  { files: /^simulations\//, once: "all" },
 
   { files: /^adapters\//, once: "default", everywhere: "all", group: "adapters" },
 
@@ -110,7 +111,7 @@ const rows = [
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
-const drivenByNode = /^(?:program|clusters|interop|console|targets|kubernetes)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
+const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
 /** These tests create network interfaces, or need a fixed address. Others must not see either. */
 const ownNetwork =
@@ -138,7 +139,7 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
   const unknown = tests.find((test) => rowByTest.get(test) === -1);
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
   const reaches = (first) => first !== undefined && tiers.indexOf(first) <= tiers.indexOf(tier);
-  const matches = (test, filter) => `${test}.test.ts`.includes(filter);
+  const matches = (test, filter) => `tests/${test}.test.ts`.includes(filter);
   const takesAnyTier = filters.length > 0 && tier === "default";
 
   const chosen = tests.filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)));

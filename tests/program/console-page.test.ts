@@ -1,4 +1,4 @@
-/** The agent serves the web UI's files, on each runtime. tests/console opens them in a browser. */
+/** The agent serves the web UI's files, on each runtime. tests/ui opens them in a browser. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";

@@ -13,7 +13,7 @@ import { openPacket, packPacket } from "../../core/swim/packets.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import { type Bytes, utf8 } from "../../core/types/bytes.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
-import { eventually, sleep, startAgent } from "../sim/agent-swarm.ts";
+import { eventually, sleep, startAgent } from "../simulations/agent-swarm.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { assert, it } from "../support/harness.ts";
 import { fc } from "../support/property.ts";

@@ -1,4 +1,4 @@
-/** The rules for Host and Origin, on a real listener. tests/console tests them in a browser. */
+/** The rules for Host and Origin, on a real listener. tests/ui tests them in a browser. */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";

@@ -1,6 +1,6 @@
 /**
  * Rules that must always hold in a pool, whatever faults it has. Each rule has a name. For each,
- * tests/sim/gossip-mutants.ts plants an error that the rule must find.
+ * tests/simulations/gossip-mutants.ts plants an error that the rule must find.
  */
 import type { SerfInput } from "../../../core/serf/inputs.ts";
 import { suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";

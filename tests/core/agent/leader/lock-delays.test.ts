@@ -1,4 +1,4 @@
-/** The timers that end lock-delays. tests/sim/timeouts.test.ts has them in whole agents. */
+/** The timers that end lock-delays. tests/simulations/timeouts.test.ts has them in whole agents. */
 import { LockDelayTimers } from "../../../../core/agent/leader/lock-delays.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";

@@ -6,6 +6,8 @@ import type { huntReboots } from "./reboot-swarm.ts";
 const seeds = 100;
 
 found("mutation tests of the sessions of machines that die or reboot", rebootMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/reboot-swarm.ts", directory)) as { readonly huntReboots: typeof huntReboots };
+  const module = (await load(mutation, "tests/simulations/reboot-swarm.ts", directory)) as {
+    readonly huntReboots: typeof huntReboots;
+  };
   return module.huntReboots(seeds);
 });

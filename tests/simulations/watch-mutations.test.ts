@@ -6,7 +6,7 @@ import type { huntWatchers } from "./watch-swarm.ts";
 const seeds = 40;
 
 found("mutation tests of watchers", watchMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/watch-swarm.ts", directory)) as {
+  const module = (await load(mutation, "tests/simulations/watch-swarm.ts", directory)) as {
     readonly huntWatchers: typeof huntWatchers;
   };
   return module.huntWatchers(seeds);

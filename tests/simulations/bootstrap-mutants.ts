@@ -73,7 +73,7 @@ export const bootstrapMutations: readonly Mutation[] = [
 
 /** Bundles the swarm with the error in it. Returns the function that searches its seeds. */
 export async function loadBootstrapMutant(mutation: Mutation, directory: string): Promise<typeof huntBootstrap> {
-  const module = (await load(mutation, "tests/sim/bootstrap-swarm.ts", directory)) as {
+  const module = (await load(mutation, "tests/simulations/bootstrap-swarm.ts", directory)) as {
     readonly huntBootstrap: typeof huntBootstrap;
   };
   return module.huntBootstrap;

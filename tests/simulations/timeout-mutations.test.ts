@@ -6,7 +6,7 @@ import type { huntTimeouts } from "./timeout-swarm.ts";
 const seeds = 20;
 
 found("mutation tests of timeouts", timeoutMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/timeout-swarm.ts", directory)) as {
+  const module = (await load(mutation, "tests/simulations/timeout-swarm.ts", directory)) as {
     readonly huntTimeouts: typeof huntTimeouts;
   };
   return module.huntTimeouts(seeds);

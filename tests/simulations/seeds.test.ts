@@ -5,7 +5,7 @@ import { describe, it } from "../support/harness.ts";
 import { run } from "./run.ts";
 
 describe("simulator regression seeds", () => {
-  const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/sim/seeds.txt"), "utf8")
+  const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/simulations/seeds.txt"), "utf8")
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"));
   for (const line of pinned) {

@@ -2,7 +2,7 @@
  * A seed has the same history on every engine. The hashes over all events of twenty seeds are
  * pinned in hashes.txt, and this file runs on Node, Bun and Deno. A change of core/raft,
  * core/catalog or tests/simulator may change the histories.
- * `REWRITE=1 scripts/test sim/determinism` then writes new hashes on one engine, and the others
+ * `REWRITE=1 scripts/test simulations/determinism` then writes new hashes on one engine, and the others
  * must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
-const file = join(process.env["TEST_ROOT"] as string, "tests/sim/hashes.txt");
+const file = join(process.env["TEST_ROOT"] as string, "tests/simulations/hashes.txt");
 const seeds = 20;
 
 describe("the history of a seed", () => {
@@ -22,6 +22,10 @@ describe("the history of a seed", () => {
     }
     const found = `${lines.join("\n")}\n`;
     if (process.env["REWRITE"] !== undefined) writeFileSync(file, found);
-    assert.equal(found, readFileSync(file, "utf8"), "another history: on purpose? then REWRITE=1 scripts/test sim/determinism");
+    assert.equal(
+      found,
+      readFileSync(file, "utf8"),
+      "another history: on purpose? then REWRITE=1 scripts/test simulations/determinism",
+    );
   });
 });

@@ -19,7 +19,9 @@ describe("bounds on the effect of an FSM command", () => {
   it(`the check of FSM command effects detects the mutation: ${unlimitedTrees.name}`, async () => {
     mkdirSync(directory, { recursive: true });
     try {
-      const mutant = (await load(unlimitedTrees, "tests/sim/effects.ts", directory)) as { readonly excessOf: typeof excessOf };
+      const mutant = (await load(unlimitedTrees, "tests/simulations/effects.ts", directory)) as {
+        readonly excessOf: typeof excessOf;
+      };
       assert.match(mutant.excessOf("txn") ?? "", /^txn 0: /);
     } finally {
       rmSync(directory, { recursive: true, force: true });

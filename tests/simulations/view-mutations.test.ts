@@ -6,6 +6,6 @@ import type { huntViews } from "./view-swarm.ts";
 const seeds = 40;
 
 found("mutation tests of a client agent's materialized views", viewMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/view-swarm.ts", directory)) as { readonly huntViews: typeof huntViews };
+  const module = (await load(mutation, "tests/simulations/view-swarm.ts", directory)) as { readonly huntViews: typeof huntViews };
   return module.huntViews(seeds);
 });

@@ -8,18 +8,22 @@ import type { huntOutages } from "./recovery-swarm.ts";
 const seeds = 40;
 
 found("mutation tests of node identity", identityMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/identity-swarm.ts", directory)) as {
+  const module = (await load(mutation, "tests/simulations/identity-swarm.ts", directory)) as {
     readonly huntIdentities: typeof huntIdentities;
   };
   return module.huntIdentities(seeds);
 });
 
 found("mutation tests of the handling of copied servers", copyMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/copy-swarm.ts", directory)) as { readonly huntCopies: typeof huntCopies };
+  const module = (await load(mutation, "tests/simulations/copy-swarm.ts", directory)) as {
+    readonly huntCopies: typeof huntCopies;
+  };
   return module.huntCopies(seeds);
 });
 
 found("mutation tests of recovery", recoveryMutations, seeds, async (mutation) => {
-  const module = (await load(mutation, "tests/sim/recovery-swarm.ts", directory)) as { readonly huntOutages: typeof huntOutages };
+  const module = (await load(mutation, "tests/simulations/recovery-swarm.ts", directory)) as {
+    readonly huntOutages: typeof huntOutages;
+  };
   return module.huntOutages(seeds);
 });

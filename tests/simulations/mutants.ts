@@ -671,13 +671,15 @@ export async function loadMutant(mutation: Mutation, directory: string): Promise
 
 /** Bundles the simulation of the log alone. */
 export async function loadLogMutant(mutation: Mutation, directory: string): Promise<typeof runLog> {
-  const module = (await load(mutation, "tests/sim/log-swarm.ts", directory)) as { readonly runLog: typeof runLog };
+  const module = (await load(mutation, "tests/simulations/log-swarm.ts", directory)) as { readonly runLog: typeof runLog };
   return module.runLog;
 }
 
 /** Bundles the simulation of whole agents. Returns the function that searches its seeds. */
 export async function loadAgentMutant(mutation: Mutation, directory: string): Promise<typeof huntAgents> {
-  const module = (await load(mutation, "tests/sim/agent-swarm.ts", directory)) as { readonly huntAgents: typeof huntAgents };
+  const module = (await load(mutation, "tests/simulations/agent-swarm.ts", directory)) as {
+    readonly huntAgents: typeof huntAgents;
+  };
   return module.huntAgents;
 }
 

@@ -3,7 +3,7 @@
  * every engine.
  *
  * A change of core/swim, core/serf or tests/simulator/gossip may change the histories and their
- * hashes. `REWRITE=1 scripts/test sim/gossip-determinism` then writes new hashes on one engine, and
+ * hashes. `REWRITE=1 scripts/test simulations/gossip-determinism` then writes new hashes on one engine, and
  * the others must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { assert, describe, it, trapAmbient } from "../support/harness.ts";
 
-const hashes = join(process.env["TEST_ROOT"] as string, "tests/sim/gossip-hashes.txt");
+const hashes = join(process.env["TEST_ROOT"] as string, "tests/simulations/gossip-hashes.txt");
 const seeds = Number(process.env["GOSSIP_SEEDS"] ?? 12);
 
 describe("small pools under all faults", () => {
@@ -31,7 +31,7 @@ describe("small pools under all faults", () => {
     assert.equal(
       found,
       readFileSync(hashes, "utf8"),
-      "another history: on purpose? then REWRITE=1 scripts/test sim/gossip-determinism",
+      "another history: on purpose? then REWRITE=1 scripts/test simulations/gossip-determinism",
     );
   });
 });
