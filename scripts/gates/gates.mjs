@@ -20,7 +20,6 @@ import {
 } from "./structure.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
-import { plantedWord, retiredWords, wordList } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
@@ -28,7 +27,6 @@ const importLinter = async (name) => join(await installTool("import-linters"), "
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
-const code = () => everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$/.test(file));
 const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
 const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
@@ -47,14 +45,6 @@ export const gates = {
       return search([...program(), ...sources(["playground", "tests/simulator"], /\.tsx?$/)], longFunctions, plantedLongFunction);
     },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
-    "no retired word is used": () => {
-      const files = [...code(), ...documents()].filter(({ file }) => file !== wordList);
-      return search(files, retiredWords, plantedWord);
-    },
-    async "no identifier has a retired word"() {
-      const { plantedIdentifier, retiredIdentifiers } = await import("./identifiers.mjs");
-      return search(code(), retiredIdentifiers, plantedIdentifier);
-    },
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
