@@ -1,5 +1,4 @@
 // The command line and the environment of a job, and the verdict on its result.
-import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { isWindows, root } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
@@ -48,14 +47,7 @@ export async function commandOf(job, bundle) {
   if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env };
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
-  const command = [await runtimePath(job.runner), ...runners[job.runner].args, bundle];
-  return { command: job.hasOwnNetwork ? [...inOwnNetwork(), ...command] : command, env };
-}
-
-/** Returns the words that run a command in a new network namespace, if this user may make one. */
-function inOwnNetwork() {
-  const words = ["unshare", "--net", "sh", "-c", 'ip link set lo up && TEST_OWN_NETWORK=1 exec "$@"', "sh"];
-  return spawnSync(words[0], [...words.slice(1), "true"]).status === 0 ? words : [];
+  return { command: [await runtimePath(job.runner), ...runners[job.runner].args, bundle], env };
 }
 
 /**

@@ -113,10 +113,6 @@ const rows = [
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
 const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
-/** These tests create network interfaces, or need a fixed address. Others must not see either. */
-const ownNetwork =
-  /^(?:clusters\/partition|history\/(?:proconsul|consul|upgrade)|program\/(?:mdns|data-format)|targets\/(?:container|compose)|kubernetes\/.*)$/;
-
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;
 
@@ -173,7 +169,6 @@ function testJob(suite, runtime, tier) {
     runtime,
     runner: drivenByNode.test(suite.name) ? "node" : runtime,
     programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
-    hasOwnNetwork: ownNetwork.test(suite.name),
     needsConsul121: ofConsul121.test(suite.name),
     downloads: downloads.test(suite.name),
     env: { TEST_TIER: tier },

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { digTimeouts, needsDig, request, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { root } from "../support/system.ts";
 
 describe("a server and a client on ::1", () => {
   const folder = temporaryFolder();
@@ -26,10 +27,7 @@ describe("a server and a client on ::1", () => {
 
   it("`consul members` lists IPv6 agents with their addresses in brackets", async () => {
     for (const { ports } of [server, client]) {
-      const { stdout } = await run(join(process.env["TEST_ROOT"] as string, "scripts/consul"), [
-        "members",
-        `-http-addr=[::1]:${ports.http}`,
-      ]);
+      const { stdout } = await run(join(root, "scripts/consul"), ["members", `-http-addr=[::1]:${ports.http}`]);
       assert.match(stdout, /\nhalf-dozen +\[::1\]:\d+ +alive +client /);
       assert.match(stdout, /\nsix +\[::1\]:\d+ +alive +server /);
     }

@@ -11,6 +11,9 @@ import { Network } from "../support/network.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const missing = Network.missing();
 // Not every machine allows its processes to have their own networks. No other test in this folder

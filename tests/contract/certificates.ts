@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsOptions } from "../../core/ports/streams.ts";
+import { root } from "../support/system.ts";
 
-const read = (name: string): string => readFileSync(join(process.env.TEST_ROOT!, "tests/cases/tls", name), "utf8");
+const read = (name: string): string => readFileSync(join(root, "tests/cases/tls", name), "utf8");
 
 /**
  * Certificates that were made for the tests and are valid for a hundred years. "server" and

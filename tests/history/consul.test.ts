@@ -6,6 +6,9 @@ import { it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { longFaults } from "./history.ts";
 import { describeHistory } from "./suite.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const consul = findPeer("consul");
 

@@ -2,6 +2,9 @@
 import { consulPath } from "../support/program.ts";
 import { longFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 describeHistory({
   name: "Proconsul",

@@ -3,6 +3,9 @@ import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { consulPath } from "../support/program.ts";
 import { watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 if (!missingOldRelease())
   describeHistory({

@@ -10,6 +10,9 @@ import { RunningAgent } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { createAccount } from "./accounts.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const skip = missingControlPlane();
 let plane: ControlPlane;

@@ -7,6 +7,9 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { Counter } from "./counter.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 let cluster: Cluster;
 let release: Release;

@@ -12,6 +12,9 @@ import { waitFor } from "../support/wait-limit.ts";
 import { gatewayAddress } from "./pods/network.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const guide = new Page("docs/guides/kubernetes.md");
 /** OpenShift gives each namespace such a range, and runs its Pods in the group 0. */

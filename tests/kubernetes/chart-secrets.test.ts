@@ -8,6 +8,9 @@ import { root, temporaryFolder } from "../support/system.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { chartPath, Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 /** The last commit whose chart rendered its Secrets, and so had them in Helm's records. */
 const oldChartCommit = "d78939e4e4083cbd7da5cf568dbf68161dd6c35e";

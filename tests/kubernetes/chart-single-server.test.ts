@@ -2,6 +2,9 @@
 import { it } from "node:test";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 it("servers that kubectl scale adds to a single one join its cluster", { skip: missingForPods() }, async (test) => {
   const cluster = await Cluster.start({ nodeCount: 1 });

@@ -3,6 +3,9 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
 import { chartPath } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 let plane: ControlPlane;
 

@@ -6,6 +6,9 @@ import { waitFor } from "../support/wait-limit.ts";
 import { Counter } from "./counter.ts";
 import { Cluster, missingForPods, type PodEvent } from "./pods/pods.ts";
 import { Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const allServers = "--selector=app.kubernetes.io/component=server";
 let cluster: Cluster;

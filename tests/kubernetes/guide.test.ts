@@ -15,6 +15,9 @@ import { waitFor } from "../support/wait-limit.ts";
 import { gatewayAddress } from "./pods/network.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const guide = new Page("docs/guides/kubernetes.md");
 const folder = temporaryFolder();

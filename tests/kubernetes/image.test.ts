@@ -6,6 +6,9 @@ import { before, describe, it, type TestContext } from "node:test";
 import { RunningAgent } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { buildImage, type Image, missingForImage, podman, podmanOptions } from "./image.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const server = ["agent", "-server", "-bootstrap-expect=1", "-bind=127.0.0.1"];
 const name = `proconsul-${randomUUID()}`;

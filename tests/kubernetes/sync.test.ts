@@ -17,6 +17,9 @@ import { until } from "../support/until.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { createAccount } from "./accounts.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
+import { hasOwnNetwork, enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 interface Entry {
   readonly Service: { readonly Address: string; readonly Tags: readonly string[]; readonly Ports?: unknown };
@@ -115,7 +118,7 @@ describe("the sync of Kubernetes Services", { skip: missingControlPlane() }, () 
 
   it("DNS and consul.fetch find a synced dual-stack pod while ACLs deny by default", async (test) => {
     // Kubernetes refuses a loopback address as an endpoint.
-    if (process.env["TEST_OWN_NETWORK"]) await run("ip", ["address", "add", "192.0.2.1/32", "dev", "lo"]);
+    if (hasOwnNetwork) await run("ip", ["address", "add", "192.0.2.1/32", "dev", "lo"]);
     const address = Object.values(networkInterfaces())
       .flat()
       .find((one) => one?.family === "IPv4" && !/^(?:127|169\.254)\./.test(one.address))?.address;

@@ -10,6 +10,9 @@ import { dataFormat } from "../../core/version.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 const address = "127.0.114.1";
 const flags = (folder: string) => ["-server", "-bootstrap", "-node=sample", `-data-dir=${folder}`];

@@ -4,6 +4,9 @@ import { assert, it } from "../support/harness.ts";
 import { Network } from "../support/network.ts";
 import { RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 it("three machines on one LAN form a cluster with provider=mdns alone", { skip: Network.missing() ?? false }, async () => {
   const [network, folder] = [await Network.create(3), temporaryFolder()];

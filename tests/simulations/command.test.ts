@@ -6,6 +6,7 @@ import { asArguments, reduce } from "../simulator/group/reduce.ts";
 import { faultFamilies } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { hunt, loadMutant, mutations } from "./mutants.ts";
+import { root } from "../support/system.ts";
 
 async function run(...words: string[]): Promise<{ code: number; lines: string[] }> {
   const lines: string[] = [];
@@ -59,7 +60,7 @@ describe("a failing seed", () => {
   it("the simulator reduces a failing seed to fewer fault kinds that violate the same invariant", async () => {
     const mutation = mutations.find(({ name }) => name === "vote for a shorter log");
     assert.ok(mutation !== undefined);
-    const directory = join(process.env["TEST_ROOT"] as string, ".build", `reduced-${process.pid}`);
+    const directory = join(root, ".build", `reduced-${process.pid}`);
     mkdirSync(directory, { recursive: true });
     try {
       const mutant = await loadMutant(mutation, directory);

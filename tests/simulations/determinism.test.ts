@@ -9,8 +9,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/system.ts";
 
-const file = join(process.env["TEST_ROOT"] as string, "tests/simulations/hashes.txt");
+const file = join(root, "tests/simulations/hashes.txt");
 const seeds = 20;
 
 describe("the history of a seed", () => {

@@ -10,8 +10,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { assert, describe, it, trapAmbient } from "../support/harness.ts";
+import { root } from "../support/system.ts";
 
-const hashes = join(process.env["TEST_ROOT"] as string, "tests/simulations/gossip-hashes.txt");
+const hashes = join(root, "tests/simulations/gossip-hashes.txt");
 const seeds = Number(process.env["GOSSIP_SEEDS"] ?? 12);
 
 describe("small pools under all faults", () => {

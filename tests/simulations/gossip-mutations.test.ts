@@ -6,11 +6,12 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { gossipMutations, loadGossipMutant } from "./gossip-mutants.ts";
+import { root } from "../support/system.ts";
 
 /** The number of seeds for each error. The rarest errors need about half of them. */
 const seeds = Number(process.env["MUTATION_SEEDS"] ?? 40);
 
-const directory = join(process.env["TEST_ROOT"] as string, ".build", `gossip-mutants-${process.pid}`);
+const directory = join(root, ".build", `gossip-mutants-${process.pid}`);
 
 describe("mutation tests of the gossip protocol", () => {
   const found: string[] = [];

@@ -20,8 +20,7 @@ import { build } from "esbuild";
 import type { Failure, Profile, Recovery, simulate } from "../simulator/group/simulate.ts";
 import type { huntAgents } from "./agent-swarm.ts";
 import type { runLog } from "./log-swarm.ts";
-
-const root = process.env["TEST_ROOT"] as string;
+import { root } from "../support/system.ts";
 
 export interface Mutation {
   readonly name: string;

@@ -7,11 +7,12 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Catch, loadMutant, type Mutation } from "./mutants.ts";
+import { root } from "../support/system.ts";
 
 /** The number of seeds for each error. The rarest errors need about half of them. */
 export const seeds = Number(process.env["MUTATION_SEEDS"] ?? 200);
 
-export const directory = join(process.env["TEST_ROOT"] as string, ".build", `mutants-${process.pid}`);
+export const directory = join(root, ".build", `mutants-${process.pid}`);
 const head = ["| planted error | profile | found by | seed |", "|---|---|---|---|"];
 
 function row({ name, profile, rare }: Mutation, caught: Catch | undefined): string {

@@ -3,9 +3,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "../support/harness.ts";
 import { run } from "./run.ts";
+import { root } from "../support/system.ts";
 
 describe("simulator regression seeds", () => {
-  const pinned = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/simulations/seeds.txt"), "utf8")
+  const pinned = readFileSync(join(root, "tests/simulations/seeds.txt"), "utf8")
     .split("\n")
     .filter((line) => line !== "" && !line.startsWith("#"));
   for (const line of pinned) {

@@ -11,6 +11,7 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ownPortRange } from "./port-range.ts";
 import { consulPath, temporaryFolder } from "./program.ts";
+import { hasOwnNetwork } from "./own-network.ts";
 
 export interface Machine {
   readonly address: string;
@@ -58,8 +59,7 @@ export class Network {
   /** Why namespaces cannot be made here; undefined when they can. */
   static missing(): string | undefined {
     // Otherwise other tests would see the interfaces that come and go here.
-    if (process.env["TEST_OWN_NETWORK"] === undefined)
-      return "it needs root, `unshare`, `ip`, and a place in `ownNetwork` of scripts/testing/tiers.mjs";
+    if (!hasOwnNetwork) return "it needs root, `unshare`, `ip`, and a call of `enterOwnNetwork`";
     const name = `pc${process.pid % 100_000}try`;
     const made = spawnSync("ip", ["netns", "add", name], { encoding: "utf8" });
     if (made.error !== undefined) return "the program ip is missing (Debian: iproute2)";

@@ -6,6 +6,7 @@ import type { Fetch } from "./acl.ts";
 import { createAgent } from "./embedded.ts";
 import { testIssuer } from "./jwt.ts";
 import { waitFor } from "./wait-limit.ts";
+import { root } from "./system.ts";
 
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 type Reference = { readonly $ref: string };
@@ -143,7 +144,7 @@ export interface TourStep {
 }
 
 export function readTour(): readonly TourStep[] {
-  const text = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/cases/openapi/tour.txt"), "utf8");
+  const text = readFileSync(join(root, "tests/cases/openapi/tour.txt"), "utf8");
   const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   return lines.map((line) => {
     const [, plus, status = "200", method = "", target = "", body = "", until = ""] =

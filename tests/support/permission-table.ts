@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Fetch, managementSecret, tokenWith } from "./acl.ts";
 import { waitFor } from "./wait-limit.ts";
+import { root } from "./system.ts";
 
 export interface Row {
   readonly request: string;
@@ -38,7 +39,7 @@ function rulesFor(token: string): string {
 }
 
 export function readRows(): readonly Row[] {
-  const text = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/cases/acl/permissions.txt"), "utf8");
+  const text = readFileSync(join(root, "tests/cases/acl/permissions.txt"), "utf8");
   return [...text.matchAll(/^([A-Z].*)((?:\n {2}.*)*)/gm)].map(([, request = "", rest = ""]) => {
     const lines = (pattern: RegExp) => [...rest.matchAll(pattern)].map(([, line = ""]) => line);
     return {

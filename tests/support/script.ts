@@ -13,6 +13,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "./harness.ts";
+import { root } from "./system.ts";
 
 export interface Command {
   readonly name: string;
@@ -37,7 +38,7 @@ export function runScripts(folder: string, begin: () => (command: Command) => re
  * commands of a block, and return the printed lines.
  */
 export function runBlocks(folder: string, begin: () => (lines: readonly string[]) => readonly string[]): void {
-  const directory = join(process.env["TEST_ROOT"] as string, "tests/cases", folder);
+  const directory = join(root, "tests/cases", folder);
   const rewrite = process.env["REWRITE"] !== undefined;
   describe(`scripts of ${folder}`, () => {
     for (const name of readdirSync(directory)

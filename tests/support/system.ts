@@ -4,8 +4,8 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 
-/** The root of the clone. */
-export const root = process.env["TEST_ROOT"] as string;
+/** The root of the clone. A bundle lies in another folder than this file, and gets TEST_ROOT. */
+export const root = process.env["TEST_ROOT"] ?? join(import.meta.dirname, "../..");
 
 /**
  * A second address of this machine, where a test may use one. macOS has only 127.0.0.1, so the

@@ -7,6 +7,9 @@ import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { missingProgram, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
+
+enterOwnNetwork();
 
 interface Self {
   readonly Config: { readonly Datacenter: string };

@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/system.ts";
 
-const read = (path: string): string => readFileSync(join(process.env["TEST_ROOT"]!, path), "utf8");
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
 const page = read("docs/internals/threat-model.md");
 const promises = [...page.matchAll(/^\| \*\*.* \| ([^|\n]+) \|$/gm)].flatMap(([, cannot]) => cannot!.split(/(?<=\.) /));
 const tests = [...page.matchAll(/^\| (\d+) \| `(.+?)` \| (.+) \|$/gm)];

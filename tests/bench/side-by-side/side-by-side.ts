@@ -20,6 +20,7 @@ import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
 import { plot } from "./plot.ts";
 import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
+import { root } from "../../support/system.ts";
 
 const scaled = ["production-cluster", "production-servers", "production-restricted", "production-agent"] as const;
 /** The parts of the family `production`. Each is a measurement of its own. */
@@ -59,7 +60,6 @@ const loadsMax = 40;
 /** The production workload has a fixed amount of work instead, which is large at scale 1. */
 const productionSecondsMax = 2400;
 const peerName = "Consul";
-const root = process.env["TEST_ROOT"] as string;
 
 interface Subject {
   readonly name: string;

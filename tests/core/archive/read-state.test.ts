@@ -13,9 +13,10 @@ import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
 async function captured(): Promise<Bytes> {
-  const file = readFileSync(join(process.env["TEST_ROOT"] as string, "tests/vectors/consul-snapshot-full.snap"));
+  const file = readFileSync(join(root, "tests/vectors/consul-snapshot-full.snap"));
   const parts: Bytes[] = [];
   await readArchive(
     createCrypto(),

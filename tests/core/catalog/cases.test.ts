@@ -6,8 +6,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it, trapAmbient } from "../../support/harness.ts";
 import { parseCases, runCase } from "./catalog-script.ts";
+import { root } from "../../support/system.ts";
 
-const folder = join(process.env.TEST_ROOT as string, "tests/cases/catalog");
+const folder = join(root, "tests/cases/catalog");
 
 for (const file of readdirSync(folder).sort()) {
   const path = join(folder, file);

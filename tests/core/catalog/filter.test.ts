@@ -8,6 +8,7 @@ import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
 /** The four instances with which tests/cases/filter.txt was recorded. */
 const instances: readonly ServiceInstance[] = [1, 2, 3, 4].map((number) => ({
@@ -52,9 +53,7 @@ function outcome(expression: string): string {
 }
 
 describe("filter expressions", () => {
-  const lines = readFileSync(join(process.env.TEST_ROOT as string, "tests/cases/filter.txt"), "utf8")
-    .split("\n")
-    .slice(2);
+  const lines = readFileSync(join(root, "tests/cases/filter.txt"), "utf8").split("\n").slice(2);
   for (let at = 0; at + 1 < lines.length; at += 2) {
     const expression = (lines[at] as string).replaceAll("\\n", "\n");
     it(`a filter expression gives its recorded result: ${JSON.stringify(expression)}`, () =>

@@ -8,6 +8,7 @@ import { ceilLog10, ceilLog2, log10, log2 } from "../../../core/structures/log2.
 import { toHex, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf } from "../swim/support.ts";
+import { root } from "../../support/system.ts";
 
 const lzwDecode = (packed: Uint8Array, bytesMax: number) => finish(lzwDecodeInSteps(packed, bytesMax));
 
@@ -18,9 +19,7 @@ interface Case {
 }
 
 describe("lzw", () => {
-  const cases: readonly Case[] = JSON.parse(
-    readFileSync(join(process.env.TEST_ROOT as string, "tests/vectors/lzw.json"), "utf8"),
-  );
+  const cases: readonly Case[] = JSON.parse(readFileSync(join(root, "tests/vectors/lzw.json"), "utf8"));
   for (const { name, hex, decoded } of cases) {
     it(`LZW decodes and encodes the vector ${name} as Go does`, () => {
       const plain = lzwDecode(bytesOf(hex), 100_000);

@@ -6,6 +6,7 @@ import { expandEmbeddedAddress } from "../../../core/config/addresses/addresses.
 import { expandTemplate } from "../../../core/config/addresses/sockaddr.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
+import { root } from "../../support/system.ts";
 
 /** The machine on which tests/cases/config/addresses.txt was recorded. */
 function recordedMachine(): readonly NetworkAddress[] {
@@ -22,7 +23,7 @@ function recordedMachine(): readonly NetworkAddress[] {
 }
 
 it("expandTemplate matches Consul's recorded results for address templates", () => {
-  const file = join(process.env["TEST_ROOT"] as string, "tests/cases/config/addresses.txt");
+  const file = join(root, "tests/cases/config/addresses.txt");
   const recorded = readFileSync(file, "utf8")
     .split("\n")
     .filter((line) => line.startsWith("{{"));

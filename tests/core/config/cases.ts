@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { root } from "../../support/system.ts";
 
 export interface Case {
   readonly kind: string;
@@ -14,7 +15,7 @@ export interface Case {
 }
 
 export function readCases(name: string): readonly Case[] {
-  const path = join(process.env["TEST_ROOT"] as string, "tests/cases/config", name);
+  const path = join(root, "tests/cases/config", name);
   const [, ...blocks] = `\n${readFileSync(path, "utf8")}`.split("\n== ");
   return blocks.map((block) => {
     const [head, ...lines] = block.split("\n");

@@ -9,6 +9,7 @@ import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
+import { root } from "../../support/system.ts";
 
 /** Values for the keys that do not take every value of their type, and all else that they need. */
 const samples: Readonly<Record<string, string>> = {
@@ -120,7 +121,6 @@ function differences(left: unknown, right: unknown, name = ""): readonly string[
 
 /** Everything that can use the configuration, without the route that only shows it. */
 function users(): string {
-  const root = process.env["TEST_ROOT"] as string;
   return ["core", "adapters", "plugins"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)))
     .filter((file) => file.endsWith(".ts") && !file.startsWith("core/config/") && !file.endsWith("routes/agent-config.ts"))

@@ -3,8 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { configKeys } from "../../../core/config/schema/keys.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
-const document = readFileSync(join(process.env["TEST_ROOT"] as string, "docs/reference/differences.md"), "utf8");
+const document = readFileSync(join(root, "docs/reference/differences.md"), "utf8");
 const section = document.split("\n## ").find((text) => text.startsWith("Keys without effect")) ?? "";
 const patterns = [...section.matchAll(/^\| `(.*?)` \|/gm)]
   .flatMap(([, cell = ""]) => cell.split("`, `"))

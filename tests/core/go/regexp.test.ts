@@ -4,8 +4,9 @@ import { anyCharacter, fc } from "../../support/property.ts";
 import { compileGroupFinder, compileRegex } from "../../../core/go/regexp.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
-const cases = readFileSync(join(process.env.TEST_ROOT as string, "tests/cases/go/regex.txt"), "utf8");
+const cases = readFileSync(join(root, "tests/cases/go/regex.txt"), "utf8");
 
 function compiled(pattern: string) {
   const result = compileRegex(pattern);

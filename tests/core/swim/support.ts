@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { aesGcm } from "../../../adapters/shared/aes-gcm.ts";
 import { type Bytes, fromBase64, fromHex } from "../../../core/types/bytes.ts";
+import { root } from "../../support/system.ts";
 
 export interface Vector {
   readonly file: string;
@@ -28,7 +29,7 @@ export interface Decoded {
   readonly [field: string]: unknown;
 }
 
-const folder = join(process.env.TEST_ROOT as string, "tests/vectors");
+const folder = join(root, "tests/vectors");
 
 /** The recorded exchanges whose file name matches, in order. */
 export function vectors(pattern: RegExp): readonly Vector[] {

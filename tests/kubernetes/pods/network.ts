@@ -11,6 +11,7 @@ import { serviceNetwork } from "../control-plane.ts";
 import type { Informer } from "./informer.ts";
 import { policyRules } from "./network-policies.ts";
 import type { Pod, Resources } from "./objects.ts";
+import { hasOwnNetwork } from "../../support/own-network.ts";
 
 export const gatewayAddress = "10.0.0.1";
 export const dnsAddress = "10.96.0.10";
@@ -38,7 +39,7 @@ export class PodNetwork {
   #sandboxCount = 0;
 
   constructor(nodes: readonly string[]) {
-    if (process.env["TEST_OWN_NETWORK"] === undefined) throw new Error("Pods would change the network of this machine");
+    if (!hasOwnNetwork) throw new Error("Pods would change the network of this machine");
     this.#nodes = nodes;
     const addresses = [gatewayAddress, dnsAddress, ...nodes.map(nodeAddress)].map(
       (address) => `address add ${address} dev nodes`,

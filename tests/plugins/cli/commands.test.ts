@@ -23,6 +23,7 @@ import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { FakeHost, type Scripted, ScriptedHttpClient } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
 interface Expected {
   readonly exact: string[];
@@ -158,7 +159,7 @@ function fakeAgent(host: FakeHost): CliContext["runAgent"] {
   };
 }
 
-const folder = join(process.env["TEST_ROOT"] as string, "tests/cases/cli");
+const folder = join(root, "tests/cases/cli");
 for (const name of readdirSync(folder).sort()) {
   describe(`commands: ${name}`, () => {
     for (const each of parseCases(readFileSync(join(folder, name), "utf8"))) it(`consul ${each.line}`, () => runCase(each));

@@ -6,8 +6,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bench, runBlock } from "./script.ts";
+import { root } from "../../support/system.ts";
 
-const folder = join(process.env.TEST_ROOT as string, "tests/cases/dns");
+const folder = join(root, "tests/cases/dns");
 
 describe("DNS answers", () => {
   for (const file of readdirSync(folder).filter((name) => name.endsWith(".txt"))) {

@@ -9,8 +9,9 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { withoutChangesSince18 } from "../../support/since-1.8.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
 import { type Exchange, readExchanges, type Reply, Shown } from "./recorded.ts";
+import { root } from "../../support/system.ts";
 
-const folder = join(process.env.TEST_ROOT!, "tests/cases/http");
+const folder = join(root, "tests/cases/http");
 
 /** A way in which a request reaches the plugin. */
 type Way = (agent: AgentUnderTest, request: Exchange) => Promise<Reply>;

@@ -14,20 +14,19 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { send, sendDirectly, headerOf } from "./support.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
+import { root } from "../../support/system.ts";
 
 const target = "/v1/snapshot";
 /**
  * An archive of Consul 1.8.7, made with `consul agent -dev`, one key and `consul snapshot save`.
  */
-const consuls = (): Bytes =>
-  new Uint8Array(readFileSync(join(process.env["TEST_ROOT"] as string, "tests/vectors/consul-snapshot.snap")));
+const consuls = (): Bytes => new Uint8Array(readFileSync(join(root, "tests/vectors/consul-snapshot.snap")));
 
 /**
  * Another archive of Consul, with two nodes, services of three kinds, checks, sessions, a lock, a
  * deleted key and a prepared query.
  */
-const consulsWithQuery = (): Bytes =>
-  new Uint8Array(readFileSync(join(process.env["TEST_ROOT"] as string, "tests/vectors/consul-snapshot-full.snap")));
+const consulsWithQuery = (): Bytes => new Uint8Array(readFileSync(join(root, "tests/vectors/consul-snapshot-full.snap")));
 
 /** The same with a record of Consul Enterprise at its end: the type 10, and an empty map. */
 async function withNetworkArea(archive: Bytes): Promise<Bytes> {

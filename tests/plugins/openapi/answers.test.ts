@@ -5,9 +5,10 @@ import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { type Reply, Contract, readTour, servedDocument, tourConfig, tourFlaws } from "../../support/openapi.ts";
 import { readExchanges } from "../http/recorded.ts";
+import { root } from "../../support/system.ts";
 
 const contract = new Contract(await servedDocument());
-const folder = join(process.env.TEST_ROOT!, "tests/cases/http");
+const folder = join(root, "tests/cases/http");
 
 const indexHeaders = ["X-Consul-Index=1", "X-Consul-Knownleader=true", "X-Consul-Lastcontact=0"];
 const headerWords: Readonly<Record<string, readonly string[]>> = {

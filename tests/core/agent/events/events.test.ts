@@ -12,6 +12,7 @@ import type { Crypto, Logger } from "../../../../core/ports/mod.ts";
 import { fromHex, text, toHex, utf8 } from "../../../../core/types/bytes.ts";
 import type { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { root } from "../../../support/system.ts";
 
 interface Sent {
   readonly name: string;
@@ -60,7 +61,7 @@ describe("an expensive user event filter", () => {
 describe("the payload of a user event", () => {
   for (const name of ["098-consul-event-deploy", "099-consul-event-plain", "100-consul-event-rexec"])
     it(`Consul's user event payload ${name} decodes and re-encodes to the same bytes`, () => {
-      const vector = JSON.parse(readFileSync(join(process.env["TEST_ROOT"] as string, `tests/vectors/${name}.json`), "utf8"));
+      const vector = JSON.parse(readFileSync(join(root, `tests/vectors/${name}.json`), "utf8"));
       const { inner } = vector.decoded;
       const told = inner.serf.body.Payload.consulUserEvent;
       const whole = vector.hex as string;

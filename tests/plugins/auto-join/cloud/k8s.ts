@@ -2,9 +2,10 @@
 import { readFileSync } from "node:fs";
 import { assert } from "../../../support/harness.ts";
 import { allServers, type Api, guarded, pageOf } from "./cloud.ts";
+import { root } from "../../../support/system.ts";
 
 export function pem(name: string): string {
-  return readFileSync(`${process.env.TEST_ROOT}/tests/cases/tls/${name}.pem`, "utf8");
+  return readFileSync(`${root}/tests/cases/tls/${name}.pem`, "utf8");
 }
 
 export const serverTls = { certificatePem: pem("server"), keyPem: pem("server.key"), verifyPeer: false };
