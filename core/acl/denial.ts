@@ -1,6 +1,6 @@
 /** The errors of access control. Clients and real agents recognise them by their first words. */
 import { goQuote } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError, messageOf } from "../types/errors.ts";
 import type { Permission } from "./authorizer.ts";
 import { anonymousToken } from "./acl.ts";
 
@@ -20,13 +20,23 @@ export function permissionDeniedError(accessor: string, { resource, action, name
   return new AgentError("permission-denied", { message });
 }
 
+const unknownTokenMessage = "ACL not found";
+
 /** The secret never belonged to a token, or its token has expired or was deleted. */
 export function unknownTokenError(): AgentError {
-  return new AgentError("permission-denied", { message: "ACL not found" });
+  return new AgentError("permission-denied", { message: unknownTokenMessage });
 }
 
 /** Like {@link unknownTokenError}, before the first token exists. Its message has the same end. */
 export function aclNotBootstrappedError(): AgentError {
   const reason = "ACL system must be bootstrapped before making any requests that require authorization";
-  return new AgentError("permission-denied", { message: `${reason}: ${unknownTokenError().message}` });
+  return new AgentError("permission-denied", { message: `${reason}: ${unknownTokenMessage}` });
+}
+
+/**
+ * Recognizes both of these errors, also after servers have forwarded them. They have no code of
+ * their own, so that all code which handles `permission-denied` also fails closed for them.
+ */
+export function isUnknownTokenError(error: unknown): boolean {
+  return messageOf(error).endsWith(unknownTokenMessage);
 }

@@ -1,10 +1,9 @@
 /** The requests that go to another datacenter, and their token. */
 import type { Caller } from "../acl/acl.ts";
-import { unknownTokenError } from "../acl/denial.ts";
+import { isUnknownTokenError } from "../acl/denial.ts";
 import type { Command } from "../catalog/model/commands.ts";
 import { isPrimaryDatacenterCommand } from "../catalog/connect-commands.ts";
 import type { AgentConfig } from "../config/config.ts";
-import { messageOf } from "../types/errors.ts";
 import type { WriteOptions } from "./store.ts";
 
 /** An `AclApi`, or the resolver of a server, which takes a consistency. */
@@ -24,7 +23,7 @@ export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<
     const { grants } = resolver.resolveNow(secret, "stale") ?? (await resolver.resolve(secret, undefined, "stale"));
     return grants?.token.isLocal === true ? "" : secret;
   } catch (error) {
-    if (messageOf(error).endsWith(unknownTokenError().message)) return secret;
+    if (isUnknownTokenError(error)) return secret;
     throw error;
   }
 }

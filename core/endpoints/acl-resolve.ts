@@ -1,5 +1,5 @@
 /** The ACL methods that resolve a token's secret to its permissions. They need only the secret. */
-import { unknownTokenError } from "../acl/denial.ts";
+import { isUnknownTokenError } from "../acl/denial.ts";
 import type { ReadOptions } from "../api/store.ts";
 import type { AclRecordByTable, TokenWithRolesAndPolicies, PolicyOrRoleLink, TokenRecord } from "../catalog/model/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
@@ -31,7 +31,7 @@ export async function fetchGrants(
       return await fetchOnce(call, secret, datacenter);
     } catch (error) {
       if (!(error instanceof AgentError) || error.code !== "permission-denied") throw error;
-      if (error.message.endsWith(unknownTokenError().message)) return undefined;
+      if (isUnknownTokenError(error)) return undefined;
       if (attempt === attemptsMax) throw error;
     }
   }

@@ -148,22 +148,22 @@ export class Peers {
     return this.#link(peer)?.report;
   }
 
-  /** Like {@link Locator.isReplaced}. */
+  /** Like {@link PeerAddressSelector.isReplaced}. */
   isReplaced(peer: NodeId): boolean {
     return this.#locators.get(peer)?.isReplaced === true;
   }
 
-  /** Like {@link Locator.lostIndex}. */
+  /** Like {@link PeerAddressSelector.lostIndex}. */
   lostIndexOf(peer: NodeId): LogIndex | undefined {
     return this.#locators.get(peer)?.lostIndex;
   }
 
-  /** Like {@link Locator.isLeaving}. */
+  /** Like {@link PeerAddressSelector.isLeaving}. */
   isLeaving(peer: NodeId): boolean {
     return this.#locators.get(peer)?.isLeaving === true;
   }
 
-  /** Like {@link Locator.silence}. */
+  /** Like {@link PeerAddressSelector.silence}. */
   silenceOf(peer: NodeId): PeerSilence | undefined {
     return this.#locators.get(peer)?.silence;
   }

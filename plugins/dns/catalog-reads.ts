@@ -6,7 +6,7 @@
  * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
  * to build and hash one.
  */
-import { unknownTokenError } from "../../core/acl/denial.ts";
+import { isUnknownTokenError } from "../../core/acl/denial.ts";
 import {
   type ExecuteResponse,
   type ExecuteRequest,
@@ -27,7 +27,7 @@ import { stalenessOf } from "../../core/api/cache.ts";
 import { type Consistency, type CachedResult, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { hasErrorCode, messageOf } from "../../core/types/errors.ts";
+import { hasErrorCode } from "../../core/types/errors.ts";
 import { collectInSteps, type Steps } from "../../core/types/steps.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeNodeMetaTxt, ServiceRecords } from "./instances.ts";
@@ -123,8 +123,7 @@ export class CatalogReads {
     if (through === undefined || !(records instanceof Promise)) return records;
     // These lists are denied without `service:read`. SERVFAIL would make resolvers ask again.
     return records.catch((error: unknown) => {
-      if (hasErrorCode(error, "permission-denied") && !messageOf(error).endsWith(unknownTokenError().message))
-        return this.#noInstances;
+      if (hasErrorCode(error, "permission-denied") && !isUnknownTokenError(error)) return this.#noInstances;
       throw error;
     });
   }

@@ -8,7 +8,7 @@
  * Apart from the views, the store keeps no answers. The servers decide on consistency and
  * datacenters.
  */
-import { unknownTokenError } from "../../acl/denial.ts";
+import { isUnknownTokenError } from "../../acl/denial.ts";
 import { tokenScopedCacheKey, readCacheKey } from "../../api/read-key.ts";
 import type {
   BlockingOptions,
@@ -39,7 +39,7 @@ import type { ReadBody } from "../../rpc/codec.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, hasErrorCode, messageOf, shuttingDown } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ResponseDecoder } from "./response-decoder.ts";
 import type { ServerCalls } from "./calls.ts";
@@ -246,8 +246,7 @@ export class ClientStore implements StoreApi {
       (error: unknown) => {
         // Another datacenter does not know the local tokens of this one.
         const isHere = datacenter === this.#options.config().datacenter;
-        if (isHere && hasErrorCode(error, "permission-denied") && messageOf(error).endsWith(unknownTokenError().message))
-          this.views.revoke(token);
+        if (isHere && hasErrorCode(error, "permission-denied") && isUnknownTokenError(error)) this.views.revoke(token);
         throw error;
       },
     );

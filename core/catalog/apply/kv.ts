@@ -24,7 +24,7 @@ import { withAuthor } from "../tables/authors.ts";
 export type KvWrite = { readonly key: string; readonly value: Bytes; readonly flags: number | bigint };
 
 /**
- * Applies one operation. True when it took effect. A {@link HttpError} is thrown before anything is
+ * Applies one operation. True when it took effect. A `CommandRejected` is thrown before anything is
  * changed.
  */
 export function applyKv(tables: Tables, index: LogIndex, op: KvOp): boolean {

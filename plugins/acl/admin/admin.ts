@@ -69,6 +69,7 @@ import { recordFromDraft, type DraftDependencies } from "./drafts.ts";
 import { buildLegacyToken, listLegacyTokens } from "./legacy.ts";
 import { buildLoginToken } from "./login-token.ts";
 import { checkUserSuppliedTokenId, cloneToken } from "./tokens.ts";
+import { isUnknownTokenError } from "../../../core/acl/denial.ts";
 
 export interface AclAdminOptions extends ServerContext {
   readonly config: AgentConfig;
@@ -159,7 +160,7 @@ export class AclAdmin implements AclAdminApi {
     try {
       return await acl.resolve(secret);
     } catch (error) {
-      if (messageOf(error).includes(unknownTokenError().message)) return undefined;
+      if (isUnknownTokenError(error)) return undefined;
       throw error;
     }
   }

@@ -84,11 +84,10 @@ async function authorize(context: RouteContext, request: HttpRequest): Promise<o
 }
 
 /** An error of a server reaches other agents as a text without its code. */
-function runPermissionQuery<Query extends PermissionQuery>(context: RouteContext, request: HttpRequest, authorization: Query) {
-  return performAclRequest(context, request, authorization).catch((error: unknown) => {
+function runPermissionQuery<Query extends PermissionQuery>(context: RouteContext, request: HttpRequest, query: Query) {
+  return performAclRequest(context, request, query).catch((error: unknown) => {
     if (messageOf(error).endsWith(unknownAccessorMessage)) throw new HttpError(404, unknownAccessorMessage);
-    if (hasErrorCode(error, "unknown-method"))
-      throw new HttpError(501, `Only servers that run Proconsul can ${authorization.kind}`);
+    if (hasErrorCode(error, "unknown-method")) throw new HttpError(501, `Only servers that run Proconsul can ${query.kind}`);
     throw error;
   });
 }
