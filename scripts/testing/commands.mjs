@@ -3,22 +3,27 @@ import { join } from "node:path";
 import { isWindows, root } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 
+const escapeRegExp = (text) => text.replace(/[$()*+./?[\\\]^{|}]/g, "\\$&");
+
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
- * summary. job.mjs has the only timeout.
+ * summary, and `select` gives the flags that choose tests by name. job.mjs has the only timeout.
  */
 const runners = {
   node: {
     // Other jobs use the other cores, so threads for garbage collection would only add work.
     args: ["--single-threaded-gc", "--enable-source-maps", "--test-reporter=spec"],
+    select: (name) => [`--test-name-pattern=${escapeRegExp(name)}`],
     counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
   },
   bun: {
     args: ["test", "--timeout=0"],
+    select: (name) => ["--pass-with-no-tests", `--test-name-pattern=${escapeRegExp(name)}`],
     counts: { passed: /^ *(\d+) pass$/m, failed: /^ *(\d+) fail$/m, skipped: /^ *(\d+) skip$/m },
   },
   deno: {
     args: ["test", "--allow-all", "--no-check"],
+    select: (name) => [`--filter=${name}`],
     // Deno counts a `describe` as one test, and the tests in it as steps: "2 passed (9 steps)".
     counts: Object.fromEntries(
       Object.entries({ passed: "passed", failed: "failed", skipped: "ignored" }).map(([count, word]) => [
@@ -47,7 +52,9 @@ export async function commandOf(job, bundle) {
   if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env };
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
-  return { command: [await runtimePath(job.runner), ...runners[job.runner].args, bundle], env };
+  const { args, select } = runners[job.runner];
+  const selection = job.testName === undefined ? [] : select(job.testName);
+  return { command: [await runtimePath(job.runner), ...args, ...selection, bundle], env };
 }
 
 /**
@@ -62,6 +69,8 @@ export function judge(job, { status, output }) {
   const result = (verdict, reason) => ({ verdict, reason, counts: { ...counts, [verdict]: Math.max(counts[verdict], 1) } });
   if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
   if (job.gate !== undefined) return result("passed");
+  // Node 20 counts the other tests as skipped, and some of the files may have no such test.
+  if (job.testName !== undefined) return { verdict: "passed", counts: { ...counts, skipped: 0 } };
   // The exit code is 0, too, if the code under test ends the process.
   if (!runners[job.runner].counts.passed.test(output)) return result("failed", "it ended before its runner printed a summary");
   // No package registry has Consul 1.21, so CI cannot install it.

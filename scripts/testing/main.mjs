@@ -1,7 +1,7 @@
 // The program behind scripts/test.
 //
 //   tiers.mjs chooses the jobs ─► bundle.mjs ─► schedule.mjs ─► commands.mjs ─► job.mjs ─► report.mjs
-import { rmSync, watch } from "node:fs";
+import { readFileSync, rmSync, watch } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { installPackages } from "../setup/packages.mjs";
@@ -17,7 +17,7 @@ import { schedule } from "./schedule.mjs";
 import { installSystemPrograms, runtimeVersions } from "./system.mjs";
 import { chooseJobs } from "./tiers.mjs";
 
-const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--watch] [--list] [FILTER...]
+const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--watch] [--list] [--name TEXT] [FILTER...]
 
   (no option)  types, lint, unit and contract tests, pinned simulations and the tutorials
   --all        also three runtimes, clusters, real Consul, the browser, executables and the edge;
@@ -28,6 +28,8 @@ const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--
                sources keeps its result
   --watch      after each edit, runs the chosen tests that import the edited file
   --list       prints the chosen jobs, and runs none
+  --name TEXT  runs only the tests whose name contains it (short: -t); without a FILTER, in the
+               files that contain it. Deno's runner knows only the outermost names of a file.
   FILTER       chooses the files below tests/ whose path contains it, such as catalog/kv; without
                --all or --long, they may be of any tier
 
@@ -45,6 +47,7 @@ function parseOptions() {
     resume: flag,
     watch: flag,
     list: flag,
+    name: { type: "string", short: "t" },
     help: { ...flag, short: "h" },
   };
   try {
@@ -52,10 +55,19 @@ function parseOptions() {
     const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
     const tier = values.long ? "long" : values.all ? "all" : "default";
     if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
+    if (values.name !== undefined && tier !== "default") throw new Error("--name finds tests of any tier, and takes no --all or --long");
+    if (values.name !== undefined && filters.length === 0) filters.push(...filesContaining(values.name));
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
   } catch (error) {
     throw new Error(`${error.message.split(". ")[0]}\n${usage}`);
   }
+}
+
+function filesContaining(text) {
+  const paths = filesEndingWith(".test.ts").map((name) => `tests/${name}.test.ts`);
+  const found = paths.filter((path) => readFileSync(join(root, path), "utf8").includes(text));
+  if (found.length === 0) throw new Error("no test file contains that name; if the name is generated, add a FILTER for its file");
+  return found;
 }
 
 function parseShard(text) {
@@ -129,7 +141,7 @@ await runScript("test", async () => {
   process.chdir(root);
   const options = parseOptions();
   if (options.help) return console.log(usage);
-  const choose = () => chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime });
+  const choose = () => chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime }).map((job) => ({ ...job, testName: options.name }));
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 

@@ -46,7 +46,7 @@ export class Report {
     this.#print(`FAILED ${title}: ${result.reason}. Its output is in ${log}`);
   }
 
-  /** Returns true if no job has failed. */
+  /** Returns true if there was a test, and none has failed. */
   finish() {
     clearInterval(this.#timer);
     const results = this.#results.toSorted((left, right) => left.seconds - right.seconds);
@@ -66,7 +66,9 @@ export class Report {
       `\n${seconds(process.uptime())}  since the start, of which ${this.#elapsed.toFixed(1)} s ran ${results.length} jobs`,
     );
     this.#print(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`);
-    return failed === 0;
+    const isEmpty = passed + failed + skipped === 0;
+    if (isEmpty) this.#print("No test has run. Check the text after --name.");
+    return failed === 0 && !isEmpty;
   }
 
   get #elapsed() {

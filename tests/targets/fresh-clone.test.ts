@@ -125,6 +125,17 @@ describe("scripts/test", () => {
       assert.equal((await run("scripts/test", ["planted-skips"], { cwd, env: { ...env, CI: "true" } })).code, 1);
     });
 
+  for (const runtime of ["node", "bun", "deno"])
+    it(`scripts/test --name on ${runtime} finds and runs one test, and fails if no test has the name`, async () => {
+      const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime };
+      const name = `chosen (on ${runtime})`;
+      plant("named", `it("${name}", () => {}); it("other", () => { throw new Error("planted"); });`);
+      const found = await run("scripts/test", ["--name", name], { cwd, env });
+      assert.match(`${found.stdout}${found.code}`, /\n1 passed, 0 failed\n0$/);
+      const missing = await run("scripts/test", ["core/named", "--name", "unknown"], { cwd, env });
+      assert.match(`${missing.stdout}${missing.code}`, /No test has run.*\n1$/);
+    });
+
   it("the shards of scripts/test --long together have each job once", async () => {
     const list = async (...args: string[]) =>
       (await run("scripts/test", ["--long", "--list", ...args], { cwd })).stdout.trim().split("\n");
