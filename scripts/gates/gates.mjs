@@ -28,7 +28,7 @@ const importLinter = async (name) => join(await installTool("import-linters"), "
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
 const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
-const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];
+const documents = () => [...sources(["docs", "examples"], /\.md$/), ...[...rootDocuments(), "tests/README.md"].map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
 export const gates = {
