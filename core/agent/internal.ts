@@ -74,7 +74,7 @@ export { truncateOutput } from "./checks/output.ts";
 export * from "./leader/replication.ts";
 
 // ACLs: checking the permissions of a caller.
-export { permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
+export { isUnknownTokenError, permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
 export { CallerFactory, hasExpired } from "./acl/callers.ts";

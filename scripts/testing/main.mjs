@@ -55,7 +55,8 @@ function parseOptions() {
     const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
     const tier = values.long ? "long" : values.all ? "all" : "default";
     if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
-    if (values.name !== undefined && tier !== "default") throw new Error("--name finds tests of any tier, and takes no --all or --long");
+    if (values.name !== undefined && tier !== "default")
+      throw new Error("--name finds tests of any tier, and takes no --all or --long");
     if (values.name !== undefined && filters.length === 0) filters.push(...filesContaining(values.name));
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
   } catch (error) {
@@ -141,7 +142,11 @@ await runScript("test", async () => {
   process.chdir(root);
   const options = parseOptions();
   if (options.help) return console.log(usage);
-  const choose = () => chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime }).map((job) => ({ ...job, testName: options.name }));
+  const choose = () =>
+    chooseJobs(filesEndingWith(".test.ts"), { ...options, runtime: thisRuntime }).map((job) => ({
+      ...job,
+      testName: options.name,
+    }));
   const jobs = choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 

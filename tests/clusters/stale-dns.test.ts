@@ -1,4 +1,7 @@
-/** A client agent answers `dig` without its server. tests/simulations/stale-dns.test.ts has the rules. */
+/**
+ * A client agent answers `dig` without its server. tests/simulations/stale-dns.test.ts has the
+ * rules.
+ */
 import { assert, it } from "../support/harness.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";

@@ -1,7 +1,7 @@
 /**
- * The real control plane of Kubernetes, from scripts/peers/kubernetes: etcd, the API server with RBAC,
- * service account tokens and Pod Security admission, and optionally the controllers. It needs no
- * root, and runs no Pod.
+ * The real control plane of Kubernetes, from scripts/peers/kubernetes: etcd, the API server with
+ * RBAC, service account tokens and Pod Security admission, and optionally the controllers. It needs
+ * no root, and runs no Pod.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";

@@ -1,4 +1,7 @@
-/** `consul probe` and its two routes. tests/simulations/readiness.test.ts has the states of a cluster. */
+/**
+ * `consul probe` and its two routes. tests/simulations/readiness.test.ts has the states of a
+ * cluster.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { portsFor } from "../support/group.ts";

@@ -2,8 +2,8 @@
  * A seed has the same history on every engine. The hashes over all events of twenty seeds are
  * pinned in hashes.txt, and this file runs on Node, Bun and Deno. A change of core/raft,
  * core/catalog or tests/simulator may change the histories.
- * `REWRITE=1 scripts/test simulations/determinism` then writes new hashes on one engine, and the others
- * must agree.
+ * `REWRITE=1 scripts/test simulations/determinism` then writes new hashes on one engine, and the
+ * others must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -3,8 +3,8 @@
  * every engine.
  *
  * A change of core/swim, core/serf or tests/simulator/gossip may change the histories and their
- * hashes. `REWRITE=1 scripts/test simulations/gossip-determinism` then writes new hashes on one engine, and
- * the others must agree.
+ * hashes. `REWRITE=1 scripts/test simulations/gossip-determinism` then writes new hashes on one
+ * engine, and the others must agree.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Runs Windows programs from a test on Linux, with the Wine that scripts/peers/wine installs. They see no
- * file and no variable of Linux, because /bin/sh, /proc or $SHELL would hide a fault.
+ * Runs Windows programs from a test on Linux, with the Wine that scripts/peers/wine installs. They
+ * see no file and no variable of Linux, because /bin/sh, /proc or $SHELL would hide a fault.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";

@@ -36,6 +36,7 @@ import {
   tokenForRemote,
   type TokenRecord,
   topics,
+  isUnknownTokenError,
   unknownTokenError,
   effectiveWait,
 } from "../../../core/agent/internal.ts";
@@ -69,7 +70,6 @@ import { recordFromDraft, type DraftDependencies } from "./drafts.ts";
 import { buildLegacyToken, listLegacyTokens } from "./legacy.ts";
 import { buildLoginToken } from "./login-token.ts";
 import { checkUserSuppliedTokenId, cloneToken } from "./tokens.ts";
-import { isUnknownTokenError } from "../../../core/acl/denial.ts";
 
 export interface AclAdminOptions extends ServerContext {
   readonly config: AgentConfig;

@@ -10,9 +10,9 @@
  * The same seed gives the same history, event by event, on every JavaScript engine. Whole agents
  * over virtual ports are in ../world.ts. docs/internals/simulator.md describes both.
  *
- * Tests are in tests/simulations. They also measure the simulator: errors are planted in the source while
- * it is bundled (tests/simulations/mutants.ts), and the simulator must find each of them. On the command
- * line, scripts/simulate and scripts/replay run it.
+ * Tests are in tests/simulations. They also measure the simulator: errors are planted in the source
+ * while it is bundled (tests/simulations/mutants.ts), and the simulator must find each of them. On
+ * the command line, scripts/simulate and scripts/replay run it.
  */
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";

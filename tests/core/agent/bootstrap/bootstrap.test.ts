@@ -1,7 +1,7 @@
 /**
  * Bootstrapping a cluster: promises are durable before they are given, a server has one bootstrap
- * attempt at a time, and others go on if the initiator is silent. tests/simulations/bootstrap.test.ts has
- * whole groups under faults.
+ * attempt at a time, and others go on if the initiator is silent.
+ * tests/simulations/bootstrap.test.ts has whole groups under faults.
  */
 import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/bootstrap/bootstrap.ts";
 import {

@@ -1,4 +1,7 @@
-/** Materialized views and one server's handlers. tests/simulations/views.test.ts adds faults and ACLs. */
+/**
+ * Materialized views and one server's handlers. tests/simulations/views.test.ts adds faults and
+ * ACLs.
+ */
 import { disabledAclApi } from "../../../../core/api/acl.ts";
 import type { Consistency, CachedResult } from "../../../../core/api/store.ts";
 import { HealthViews, type HealthViewsOptions } from "../../../../core/agent/client/health-views.ts";
