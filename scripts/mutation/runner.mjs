@@ -25,7 +25,11 @@ const readLog = (file) =>
 
 /** Runs a test file until its first failure. */
 async function runFile(file, { flags = [], env }) {
-  const job = await commandOf({ runtime: "node", runner: "node", env: { NODE_COMPILE_CACHE: join(outdir, "cache"), ...env } });
+  const job = await commandOf({
+    runtime: "node",
+    runner: "node",
+    env: { TEST_TIER: process.env.TEST_TIER ?? "default", NODE_COMPILE_CACHE: join(outdir, "cache"), ...env },
+  });
   const hooks = pathToFileURL(join(import.meta.dirname, "hooks.mjs"));
   const ownFlags = ["--single-threaded-gc", "--import", hooks.href, `--test-reporter=${hooks.href}`];
   return runJob({ command: [process.execPath, ...ownFlags, ...flags, join(outdir, `${file}.test.mjs`)], env: job.env });

@@ -94,11 +94,13 @@ async function runJobs(jobs, { filters, resume }, saved) {
   const earlier = new Map(jobs.map((job) => [job, saved?.get(job)]).filter(([, result]) => result !== undefined));
   const waiting = jobs.filter((job) => !earlier.has(job));
   if (resume) console.log(`${earlier.size} of ${jobs.length} jobs have a result for the present sources.`);
-  const bundles = await build(waiting);
+  const building = build(waiting);
+  // The static checks come first and need no build, so they use the cores that it leaves idle.
+  if (waiting[0]?.gate === undefined) await building;
   const report = new Report(jobs.length, { showsOutput: filters.length > 0 });
   for (const [job, result] of earlier) report.end(job, result);
-  await schedule(waiting, async (job) => {
-    const command = await commandOf(job, bundles.get(job.name)?.file);
+  const running = schedule(waiting, async (job) => {
+    const command = await commandOf(job, job.gate === undefined ? (await building).get(job.name).file : undefined);
     if (isInterrupted) return;
     const ended = await runJob(command, report.begin(job));
     if (isInterrupted) return;
@@ -106,6 +108,7 @@ async function runJobs(jobs, { filters, resume }, saved) {
     saved?.set(job, result);
     report.end(job, result);
   });
+  await Promise.all([building, running]);
   if (isInterrupted) process.exit(130);
   return report.finish();
 }

@@ -83,8 +83,8 @@ const rows = [
   { files: /^tutorials\//, once: "default", everywhere: "all" },
 
   // A simulated history is the same on every runtime, which the tests of determinism prove.
-  { files: /^simulations\/(?:gossip-)?determinism$/, once: "default", everywhere: "all" },
-  { files: /^simulations\/(?:seeds|mutants-fit)$/, once: "default" },
+  { files: /^simulations\/(?:(?:gossip-)?determinism|seeds)$/, once: "default", everywhere: "all", group: "simulations" },
+  { files: /^simulations\/mutants-fit$/, once: "default" },
   { files: /^simulations\/(?:.*mutations|log|effects|command)$/, once: "long" },
   { files: /^simulations\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^simulations\//, once: "all" },
@@ -101,13 +101,13 @@ const rows = [
   { files: /^plugins\/openapi\/answers$/, once: "all", everywhere: "long" },
   // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
-  ...["plugins/http", "plugins/auto-join", "plugins", "core/agent", "core/catalog", "core"].map((group) => ({
+  ...["plugins/auto-join", "plugins", "core/agent", "core"].map((group) => ({
     files: new RegExp(`^${group}/`),
     once: "default",
     everywhere: "long",
     group,
   })),
-  { files: /^(?:library|examples|bench)\//, once: "default", everywhere: "long" },
+  { files: /^(?:library|examples|bench)\//, once: "default", everywhere: "long", group: "library" },
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */

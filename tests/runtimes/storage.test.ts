@@ -16,6 +16,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import { collect, entry, storageContract, stream } from "../contract/storage.ts";
 import { assert, describe, it, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
+import { stride } from "../support/repetitions.ts";
 
 const clock = createClock();
 const crypto = createCrypto();
@@ -134,7 +135,7 @@ describe("the WAL on disk", () => {
       const path = join(directory, name as string);
       const whole = await readFile(path);
       const used = whole.findLastIndex((byte) => byte !== 0) + 1;
-      for (let length = 512; length <= used; length += 3) {
+      for (let length = 512; length <= used; length += 3 * stride) {
         await writeFile(path, whole);
         await truncate(path, length);
         await killed(directory);
@@ -157,8 +158,8 @@ describe("the WAL on disk", () => {
       const path = join(directory, name as string);
       const whole = await readFile(path);
       const used = whole.findLastIndex((byte) => byte !== 0) + 1;
-      for (let at = 0; at < used; at++) {
-        if (at === 64) at = 512; // these bytes are empty, and are not read
+      for (let at = 0; at < used; at += stride) {
+        if (at >= 64 && at < 512) at = 512; // these bytes are empty, and are not read
         const damaged = Buffer.from(whole);
         damaged[at] = (damaged[at] as number) ^ (1 << (at % 8));
         await writeFile(path, damaged);
@@ -301,7 +302,7 @@ describe("a snapshot on disk", () => {
       await storage.close();
       const path = join(directory, "raft", "snapshots", newest.id);
       const whole = await readFile(path);
-      for (let at = 0; at < whole.length; at++) {
+      for (let at = 0; at < whole.length; at += stride) {
         const damaged = Buffer.from(whole);
         damaged[at] = (damaged[at] as number) ^ 16;
         for (const content of [damaged, whole.subarray(0, at)]) {

@@ -10,22 +10,24 @@ import { join } from "node:path";
 import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root } from "../support/system.ts";
+import { repetitions } from "../support/repetitions.ts";
 
 const file = join(root, "tests/simulations/hashes.txt");
-const seeds = 20;
+const isRewriting = process.env["REWRITE"] !== undefined;
+const pinnedSeeds = 20;
+const seeds = isRewriting ? pinnedSeeds : repetitions(pinnedSeeds);
 
 describe("the history of a seed", () => {
-  it("the Raft simulator reproduces the pinned history hashes of 20 seeds", async () => {
+  it("the Raft simulator reproduces the pinned history hashes", async () => {
     const lines: string[] = [];
     for (let seed = 1; seed <= seeds; seed++) {
       const { hash, events, committed } = await simulate({ seed });
       lines.push(`${seed} ${hash} ${events} events ${committed} entries`);
     }
-    const found = `${lines.join("\n")}\n`;
-    if (process.env["REWRITE"] !== undefined) writeFileSync(file, found);
-    assert.equal(
-      found,
-      readFileSync(file, "utf8"),
+    if (isRewriting) writeFileSync(file, `${lines.join("\n")}\n`);
+    assert.deepEqual(
+      lines,
+      readFileSync(file, "utf8").split("\n", seeds),
       "another history: on purpose? then REWRITE=1 scripts/test simulations/determinism",
     );
   });

@@ -11,9 +11,12 @@ import { join } from "node:path";
 import { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { assert, describe, it, trapAmbient } from "../support/harness.ts";
 import { root } from "../support/system.ts";
+import { repetitions } from "../support/repetitions.ts";
 
 const hashes = join(root, "tests/simulations/gossip-hashes.txt");
-const seeds = Number(process.env["GOSSIP_SEEDS"] ?? 12);
+const isRewriting = process.env["REWRITE"] !== undefined;
+const pinnedSeeds = 12;
+const seeds = isRewriting ? pinnedSeeds : repetitions(pinnedSeeds);
 
 describe("small pools under all faults", () => {
   it("simulated gossip keeps its invariants under faults and reproduces the pinned history hashes", () => {
@@ -27,11 +30,10 @@ describe("small pools under all faults", () => {
       );
       lines.push(`${seed} ${run.hash} ${run.members} members ${run.steps} steps ${run.packets} packets`);
     }
-    const found = `${lines.join("\n")}\n`;
-    if (process.env["REWRITE"] !== undefined) writeFileSync(hashes, found);
-    assert.equal(
-      found,
-      readFileSync(hashes, "utf8"),
+    if (isRewriting) writeFileSync(hashes, `${lines.join("\n")}\n`);
+    assert.deepEqual(
+      lines,
+      readFileSync(hashes, "utf8").split("\n", seeds),
       "another history: on purpose? then REWRITE=1 scripts/test simulations/gossip-determinism",
     );
   });

@@ -3,7 +3,7 @@
  * anywhere. `PROPERTY_SEED=7 scripts/test plugins/dns` uses other inputs, and
  * `PROPERTY_SEED=random` new ones each time.
  */
-import fc from "fast-check";
+import * as fc from "./fast-check.ts";
 
 const requested = process.env["PROPERTY_SEED"] ?? "20261120";
 if (requested !== "random") fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(requested) });

@@ -5,6 +5,7 @@ import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
 import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { stride } from "../../support/repetitions.ts";
 
 const crypto = createCrypto();
 const anyBytes = fc.uint8Array({ maxLength: 3000 });
@@ -69,7 +70,7 @@ describe("an archive of a snapshot", () => {
 
   it("readArchive rejects a snapshot with any byte changed", async () => {
     const archive = await archived(utf8("the state of a small cluster"));
-    for (let at = 0; at < archive.length; at++) {
+    for (let at = 0; at < archive.length; at += stride) {
       for (const mask of [1 << (at % 8), 0x20]) {
         const flipped = archive.slice();
         flipped[at] = (archive[at] as number) ^ mask;

@@ -4,6 +4,7 @@ import { decodeEntryRecord, encodeEntryRecord } from "../../../core/endpoints/wi
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { stride } from "../../support/repetitions.ts";
 
 const web = { Kind: "service-defaults", Name: "web" };
 const withConfig = (value: Json) => parseEntry({ Kind: "proxy-defaults", Config: { value } });
@@ -18,7 +19,7 @@ describe("a config entry", () => {
   });
 
   it("a service-resolver's ConnectTimeout of any size passes snapshot validation and round-trips over RPC", () => {
-    for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02)) {
+    for (let ConnectTimeout = 1; ConnectTimeout < 9e18; ConnectTimeout = Math.ceil(ConnectTimeout * 1.02 ** stride)) {
       const record = { entry: parseEntry({ ...web, Kind: "service-resolver", ConnectTimeout }), createIndex: 1, modifyIndex: 2 };
       assert.ok(hasStoredEntryShape(record.entry), `${ConnectTimeout} ns`);
       assert.deepEqual(decodeEntryRecord(decode(encode(encodeEntryRecord(record))), record.entry.Kind), record);

@@ -10,6 +10,7 @@ import { RaftMachine } from "../../../core/raft/raft.ts";
 import { hasErrorCode } from "../../../core/types/errors.ts";
 import { assert, describe, it, stepTrapped } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const configuration = { servers: ["a", "b", "c"].map((id) => ({ id, address: id, voter: true })) };
 const kinds: readonly RaftMessage["kind"][] = [
@@ -122,7 +123,7 @@ function receive(machine: RaftMachine, now: number, message: RaftMessage): void 
 describe("RaftMachine with malicious peers", () => {
   it("RaftMachine keeps its invariants and throws only log-conflict on random messages, in every role", () => {
     const roles = new Set<string>();
-    for (let seed = 1; seed <= 400; seed++) {
+    for (let seed = 1; seed <= repetitions(400); seed++) {
       try {
         for (const role of runSeed(seed)) roles.add(role);
       } catch (error) {

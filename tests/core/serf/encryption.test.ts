@@ -17,6 +17,7 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
+import { repetitions } from "../../support/repetitions.ts";
 
 const key = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 const [old, fresh] = [key(1), key(2)];
@@ -158,7 +159,7 @@ describe("gossip keyring changes", () => {
 });
 
 describe("keyring query responses", () => {
-  it("each of 200 keyring queries reaches all six members, although gossip chooses its targets at random", async () => {
+  it("every keyring query reaches all six members, although gossip chooses its targets at random", async () => {
     const world = new VirtualWorld();
     const a = await started(world, "a", { keyring: new Keyring([old]) });
     for (const name of "bcdef") {
@@ -167,7 +168,7 @@ describe("keyring query responses", () => {
     }
     await world.pass(60_000);
     const outcomes: string[] = [];
-    while (outcomes.length < 200) outcomes.push(await world.settle(outcome(a.pool.keys("list"))));
+    while (outcomes.length < repetitions(200)) outcomes.push(await world.settle(outcome(a.pool.keys("list"))));
     assert.deepEqual(
       outcomes.filter((text) => text !== "done"),
       [],

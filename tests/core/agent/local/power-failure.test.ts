@@ -21,10 +21,11 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { SimulatedFileSystem } from "../../../support/simulated-file-system.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const root = resolve("/data");
 const crypto = createCrypto();
-const seeds = 60;
+const seeds = repetitions(60);
 const services = ["web", "api"];
 /** A TTL check of the configuration. */
 const beat = checkDefinition({ id: "beat", name: "beat", ttl: 10_000 });
