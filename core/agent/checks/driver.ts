@@ -8,7 +8,6 @@ import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
-import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
@@ -315,8 +314,9 @@ export class ChecksDriver {
       this.#feed({ kind: "overdue", run: run.run, outcome });
     });
     cancel.addEventListener("abort", () => overdue.cancel());
+    const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     // Runs never reject. They end at their timeout if they can.
-    void this.#perform(run, definition, cancel).then((outcome) => {
+    void runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel }).then((outcome) => {
       overdue.cancel();
       this.#cancels.delete(run.run);
       this.#feed({ kind: "finished", run: run.run, outcome });
@@ -324,12 +324,6 @@ export class ChecksDriver {
       this.#keep(run.id);
       this.#demands.end(run.id, outcome.output);
     });
-  }
-
-  #perform(run: CheckRunRequest, definition: CheckDefinition, cancel: Cancel): Promise<CheckOutcome> {
-    if (run.kind === "alias") return Promise.resolve(this.#aliasOutcome(definition));
-    const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
-    return runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel });
   }
 
   #followIfRemote(definition: CheckDefinition): void {

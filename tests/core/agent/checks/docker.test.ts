@@ -20,16 +20,20 @@ const healthy: Responses = {
 async function check(
   responses: Responses,
   dockerHost?: string,
+  ofSystem = "",
 ): Promise<{ outcome: CheckOutcome; requests: HttpClientRequest[] }> {
   const requests: HttpClientRequest[] = [];
+  const clock = new VirtualClock();
+  clock.skip(1000);
   const request = async (given: HttpClientRequest) => {
+    clock.skip(20_000);
     requests.push(given);
     const [status, body] = responses[`${given.method} ${given.url.replace(/^http:\/\/[^/]*/, "")}`] ?? [0, ""];
     if (status === 0) throw new AgentError("connection-refused", { message: "connection refused" });
-    if (status < 300) given.receive?.(utf8(body));
+    if (status < 300) for (const character of body) given.receive?.(utf8(character));
     return { status, statusText: "", headers: {}, body: utf8(body), truncated: false };
   };
-  const ports = { clock: new VirtualClock(), httpClient: { request }, host: { env: { DOCKER_HOST: dockerHost } } };
+  const ports = { clock, httpClient: { request }, host: { env: { DOCKER_HOST: dockerHost }, dockerHost: ofSystem } };
   const definition = { ...noCheck, dockerContainerId: "web/1", args: ["curl", "-f", "localhost"] };
   const outcome = await runDocker(ports, definition, { timeout: 30_000, outputBytesMax: 10, cancel: new CancelSource() });
   return { outcome, requests };
@@ -73,6 +77,28 @@ describe("a Docker check", () => {
     assert.equal(outcome.output, "unable to parse docker host `nonsense`");
   });
 
+  it("a Docker check uses the system's named pipe unless DOCKER_HOST is set", async () => {
+    for (const [dockerHost, origin, path] of [
+      ["", "docker", "\\\\.\\pipe\\engine"],
+      ["unix:///a.sock", "%2Fa.sock", "/a.sock"],
+    ]) {
+      const { url, socketPath } = (await check(healthy, dockerHost, "npipe:////./pipe/engine")).requests[2] ?? {};
+      assert.deepEqual([url, socketPath], [`http://${origin}/exec/e1/json`, path]);
+    }
+  });
+
+  it("a Docker check's requests share its timeout, send JSON and keep no connection", async () => {
+    assert.deepEqual(
+      (await check(healthy)).requests.map(({ timeout, headers, closeAfter }) => [timeout, headers, closeAfter]),
+      [30_000, 10_000, 1].map((timeout) => [timeout, { Host: "docker", "Content-Type": "application/json" }, true]),
+    );
+  });
+
+  it("a Docker check is critical if the daemon's response is not JSON", async () => {
+    const { outcome } = await check({ ...healthy, "GET /exec/e1/json": [200, "<html>"] });
+    assert.match(`${outcome.status} ${outcome.output}`, /^critical Docker's response cannot be parsed: ./);
+  });
+
   for (const [request, status, output] of [
     ["POST /containers/web%2F1/exec", 404, "create exec failed for unknown container web/1"],
     ["POST /containers/web%2F1/exec", 409, "create exec failed since container web/1 is paused or stopped"],
@@ -80,6 +106,7 @@ describe("a Docker check", () => {
     ["POST /containers/web%2F1/exec", 0, "create exec failed for container web/1: connection refused"],
     ["POST /exec/e1/start", 404, "start exec failed for container web/1: invalid exec id e1"],
     ["POST /exec/e1/start", 409, "start exec failed since container web/1 is paused or stopped"],
+    ["GET /exec/e1/json", 409, "inspect exec failed for container web/1 with status 409: why"],
     ["GET /exec/e1/json", 404, "inspect exec failed for container web/1: invalid exec id e1"],
   ] as const) {
     it(`a Docker check is critical if the response to ${request} is ${status || "missing"}`, async () => {

@@ -1,124 +1,13 @@
-/** Checks through their ports: the calls to each port, and the results in Consul's words. */
-import { ChecksDriver } from "../../../../core/agent/checks/driver.ts";
-import type { CheckFields } from "../../../../core/catalog/model/records.ts";
+import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
-import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
-import type {
-  Alarms,
-  ProcessCommand,
-  ProcessResult,
-  HttpClientRequest,
-  HttpClientResponse,
-  Logger,
-} from "../../../../core/ports/mod.ts";
-import type { ByteStream } from "../../../../core/ports/streams.ts";
-import { type Bytes, utf8 } from "../../../../core/types/bytes.ts";
-import type { Cancel } from "../../../../core/types/cancel.ts";
+import type { LocalService } from "../../../../core/api/local.ts";
+import type { ProcessResult } from "../../../../core/ports/mod.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noCheck } from "./script.ts";
-import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
-
-class Bench {
-  readonly clock = new VirtualClock();
-  readonly results: string[] = [];
-  readonly reaped: string[] = [];
-  readonly logged: string[] = [];
-  readonly followed = new Set<Parameters<WatchNode>>();
-  readonly requests: HttpClientRequest[] = [];
-  readonly commands: ProcessCommand[] = [];
-  readonly dialled: string[] = [];
-  readonly local = { checks: new Map<string, LocalCheck>(), services: new Map<string, LocalService>(), version: 0 };
-  http: (request: HttpClientRequest) => Promise<HttpClientResponse> = async () => response(200, "OK", "fine");
-  script: (command: ProcessCommand, cancel: Cancel | undefined) => Promise<ProcessResult> = async () => exited(0, "hi\n");
-  dial: () => Promise<ByteStream> = async () => ({ abort: () => {} }) as unknown as ByteStream;
-  outputMax = 4096;
-  readonly runner: ChecksDriver;
-
-  constructor(alarms?: Alarms) {
-    const logger: Logger = {
-      log: (_level, message, fields) => this.logged.push(`${message} ${JSON.stringify(fields)}`),
-      enabled: () => true,
-      child: () => logger,
-    };
-    this.runner = new ChecksDriver({
-      ...(alarms && { alarms }),
-      metrics: noMetrics,
-      clock: this.clock,
-      random: constantRandom(0.5),
-      logger,
-      nodeName: "self",
-      followNode: (...given) => {
-        this.followed.add(given);
-        return () => this.followed.delete(given);
-      },
-      httpClient: {
-        request: (request) => {
-          this.requests.push(request);
-          return this.http(request);
-        },
-      },
-      processes: {
-        run: (command, cancel) => {
-          this.commands.push(command);
-          return this.script(command, cancel);
-        },
-        start: () => assert.fail("a check's program runs with limits"),
-      },
-      streams: {
-        connect: (to) => {
-          this.dialled.push(`${to.host} ${to.port}`);
-          return this.dial();
-        },
-        listen: () => Promise.reject(new Error("a check does not listen")),
-      },
-      outputMaxSize: () => this.outputMax,
-      localState: this.local,
-      onResult: (id, status, output) => {
-        this.results.push(`${id} ${status} ${output}`);
-        this.setLocal({ checkId: id, status, output });
-      },
-      onReap: (serviceId, checkId) => this.reaped.push(`${serviceId} ${checkId}`),
-    });
-  }
-
-  add(fields: Partial<CheckDefinition>): void {
-    this.runner.add({ ...noCheck, ...fields });
-  }
-
-  /** Runs this check once. Returns the text of the last result. */
-  async once(fields: Partial<CheckDefinition>): Promise<string | undefined> {
-    this.add({ id: "c", interval: 1000, ...fields });
-    await this.clock.advance(500);
-    return this.results.at(-1);
-  }
-
-  setLocal(fields: Partial<CheckFields> & { readonly checkId: string }): void {
-    const before = this.local.checks.get(fields.checkId)?.check;
-    const check = {
-      name: fields.checkId,
-      serviceId: "",
-      status: "critical",
-      output: "",
-      ...before,
-      ...fields,
-    } as LocalCheck["check"];
-    if (before?.status === check.status && before.output === check.output) return;
-    this.local.checks.set(fields.checkId, { check, token: "", isFromFile: false, inSync: true });
-    this.local.version++;
-  }
-}
-
-function response(status: number, statusText: string, body: string): HttpClientResponse {
-  return { status, statusText, headers: {}, body: utf8(body), truncated: false };
-}
-
-function exited(code: number, output: string | Bytes, total?: number): ProcessResult {
-  const bytes = typeof output === "string" ? utf8(output) : output;
-  return { kind: "exited", code, output: bytes, outputBytesTotal: total ?? bytes.length };
-}
+import { Bench, exited, response } from "./bench.ts";
 
 describe("an HTTP check", () => {
   const url = "http://127.0.0.1:80/health";
@@ -133,6 +22,15 @@ describe("an HTTP check", () => {
     assert.equal(request?.closeAfter, true);
     assert.equal(request?.redirectsMax, 10);
     assert.equal(request?.body, undefined);
+    assert.deepEqual([request?.tls, request?.responseBytesMax, request?.bodyMayBreakOff], [{}, 1024 * 1024, true]);
+  });
+
+  it("an HTTP check prefers its own TLS settings and Accept header, and obeys disable_redirects", async () => {
+    const bench = new Bench({ agentTls: () => ({ cert: "own", serverName: "agent" }) });
+    await bench.once({ http: url, tlsSkipVerify: true, tlsServerName: "web", disableRedirects: true, header: { ACCEPT: ["a"] } });
+    const { tls, redirectsMax, headers } = bench.requests[0] ?? {};
+    assert.deepEqual([tls, redirectsMax], [{ cert: "own", serverName: "web", skipVerify: true }, 0]);
+    assert.deepEqual(headers, { ACCEPT: ["a"], "User-Agent": ["Consul Health Check"] });
   });
 
   it("an HTTP check redacts its URL's password and token in the output", async () => {
@@ -153,6 +51,7 @@ describe("an HTTP check", () => {
   });
 
   for (const [code, phrase, status] of [
+    [101, "Switching Protocols", "critical"],
     [204, "No Content", "passing"],
     [299, "Odd Phrase", "passing"],
     [304, "Not Modified", "critical"],
@@ -189,6 +88,23 @@ describe("a TCP check", () => {
     assert.equal(await bench.once({ tcp: "127.0.0.1:33700" }), "c passing TCP connect 127.0.0.1:33700: Success");
     assert.equal(await bench.once({ tcp: "[::1]:1" }), "c passing TCP connect [::1]:1: Success");
     assert.deepEqual(bench.dialled, ["127.0.0.1 33700", "::1 1"]);
+  });
+
+  it("a TCP check closes its connection", async () => {
+    const bench = new Bench();
+    await bench.once({ tcp: "web:80" });
+    assert.ok(bench.stream.aborted);
+  });
+
+  it("a TCP check accepts a port's name, a plus sign and an empty host, as Go does", async () => {
+    const bench = new Bench();
+    for (const tcp of ["web:pop3", "web:+80", ":65535"]) await bench.once({ tcp });
+    assert.deepEqual(bench.dialled, ["web 110", "web 80", "127.0.0.1 65535"]);
+    for (const on of [bench, new Bench({ streams: {} })])
+      assert.equal(
+        await on.once({ tcp: "web:80x" }),
+        "c critical dial tcp: lookup tcp/80x: Servname not supported for ai_socktype",
+      );
   });
 
   it("a TCP check is critical with the connection error as its output", async () => {
@@ -245,6 +161,7 @@ describe("a script check", () => {
     assert.deepEqual(bench.results, []);
     await bench.clock.advance(3_600_000);
     assert.deepEqual([bench.results, bench.commands.length], [["c critical Timed out (2s) running check"], 1]);
+    assert.deepEqual(bench.logged, ['warn Check is now critical {"check":"c"}']);
     end({ kind: "timeout", output: utf8(""), outputBytesTotal: 0 });
     bench.script = async () => exited(0, "well\n");
     await settle();
@@ -287,6 +204,10 @@ describe("a script check", () => {
     for (let at = 0; at < 70; at++) bench.add({ id: `c${at}`, args: ["x"], interval: 1000 });
     await bench.clock.advance(500);
     assert.equal(bench.commands.length, 64);
+    assert.match((await bench.once({ http: "http://web/" })) ?? "", /^c passing/);
+    await bench.once({ args: ["replaced while it waits"] });
+    await bench.once({ osService: "cron" });
+    assert.deepEqual([bench.commands.length, bench.gauges.get("checks.waiting")], [64, 7]);
     for (const end of ends.splice(0, 3)) end();
     await settle();
     assert.equal(bench.commands.length, 67);
@@ -369,6 +290,27 @@ describe("an alias check", () => {
     bench.runner.stop();
   });
 
+  it("an alias check sees every check of its service, also after another check was removed", async () => {
+    const bench = withService();
+    bench.add(alias);
+    bench.add({ id: "gone", ttl: 1000 });
+    bench.runner.remove("gone");
+    bench.add({ id: "beat", ttl: 60_000, serviceId: "web" });
+    bench.add({ id: "slow", tcp: "web:80", interval: 60_000 });
+    bench.setLocal({ checkId: "beat", serviceId: "web", status: "warning", output: "tired" });
+    await bench.clock.advance(1000);
+    assert.deepEqual([bench.results.at(-1), bench.dialled], ['copy warning Aliased check "beat" failing: tired', []]);
+  });
+
+  it("an alias check of a service with two aliases of each other ends with their status", async () => {
+    const bench = withService();
+    for (const id of ["one", "two"]) {
+      bench.setLocal({ checkId: id, serviceId: "web" });
+      bench.add({ id, serviceId: "web", aliasService: "web" });
+    }
+    assert.match((await bench.once({ interval: 0, aliasService: "web" })) ?? "", / passing All checks passing/);
+  });
+
   it("an alias check is critical when its service does not exist", async () => {
     const bench = new Bench();
     bench.add(alias);
@@ -401,14 +343,14 @@ describe("ChecksDriver", () => {
     bench.add({ id: "c", http: "http://127.0.0.1/", interval: 100 });
     await bench.clock.advance(2400);
     assert.equal(bench.results.length, 2);
-    assert.equal(bench.logged[0], 'check has interval below minimum {"check":"c","minimum_interval":"1s"}');
+    assert.equal(bench.logged[0], 'warn check has interval below minimum {"check":"c","minimum_interval":"1s"}');
     bench.runner.stop();
   });
 
   it("ChecksDriver logs a warning for a check with both an HTTP and a TCP target", () => {
     const bench = new Bench();
     bench.add({ id: "c", http: "http://127.0.0.1/", tcp: "127.0.0.1:80", interval: 1000 });
-    assert.match(bench.logged.join(), /several targets.*"runs":"http","ignored":"tcp"/);
+    assert.match(bench.logged.join(), /^warn .*several targets.*"runs":"http","ignored":"tcp"/);
     bench.runner.stop();
   });
 
@@ -431,8 +373,114 @@ describe("ChecksDriver", () => {
 
   it("ChecksDriver schedules nothing for a definition without a check type", () => {
     const bench = new Bench();
+    bench.add({ id: "c", ttl: 1000 });
     bench.add({ id: "c" });
     assert.equal(bench.clock.pending, 0);
+  });
+
+  it("ChecksDriver has no timer once its aliases and deregistering checks are gone", async () => {
+    const bench = new Bench();
+    bench.add({ id: "copy", aliasService: "web" });
+    bench.add({ id: "gone", ttl: 1000, serviceId: "web", deregisterCriticalServiceAfter: 60_000 });
+    bench.add({ id: "expired", ttl: 1000 });
+    for (const id of ["copy", "gone"]) bench.runner.remove(id);
+    await bench.clock.advance(30_000);
+    assert.equal(bench.clock.pending, 0);
+  });
+
+  it("ChecksDriver warns only of failed runs and missed TTLs", async () => {
+    const bench = new Bench();
+    bench.add({ id: "t", ttl: 100 });
+    bench.runner.updateTtl("t", "critical", "");
+    for (const tcp of ["web:80", "web"]) await bench.once({ tcp });
+    assert.deepEqual(bench.logged, [
+      'debug Check status updated {"check":"t","status":"critical"}',
+      'warn Check missed TTL, is now critical {"check":"t"}',
+      'debug Check status updated {"check":"c","status":"passing"}',
+      'warn Check is now critical {"check":"c"}',
+    ]);
+  });
+
+  it("ChecksDriver runs at most 256 checks at a time, and skips a waiting check that was removed", async () => {
+    const bench = new Bench();
+    const ends: (() => void)[] = [];
+    bench.http = () => new Promise((resolve) => ends.push(() => resolve(response(200, "OK", ""))));
+    for (let at = 0; at < 256; at++) bench.add({ id: `c${at}`, http: "http://web/", interval: 1000 });
+    await bench.clock.advance(500);
+    for (const id of ["first", "second", "third"]) await bench.once({ id, http: `http://${id}/` });
+    for (const id of ["first", "c0"]) bench.runner.remove(id);
+    assert.deepEqual([bench.requests.length, bench.gauges.get("checks.waiting")], [256, 2]);
+    assert.equal(bench.requests.filter(({ cancel }) => cancel?.aborted).length, 1);
+    ends[0]?.();
+    await settle();
+    assert.deepEqual(
+      bench.requests.slice(256).map(({ url }) => url),
+      ["http://second/"],
+    );
+  });
+
+  it("ChecksDriver.update ends a run only if the definition has changed", async () => {
+    const bench = new Bench();
+    bench.http = () => new Promise(() => {});
+    for (const http of ["http://old/", "http://old/", "http://new/"]) {
+      bench.runner.update({ ...noCheck, id: "c", interval: 1000, http });
+      await bench.clock.advance(500);
+    }
+    assert.deepEqual(
+      bench.requests.map(({ url, cancel }) => `${url} ${cancel?.aborted}`),
+      ["http://old/ true", "http://new/ false"],
+    );
+    assert.equal(bench.runner.definitionOf("c")?.http, "http://new/");
+  });
+
+  it("ChecksDriver reports results in order if a result causes an update, and may be stopped by a result", async () => {
+    const seen: string[] = [];
+    const onResult = (id: string, status: string): void => {
+      seen.push(`${id} ${status}`);
+      if (id === "a") bench.runner.updateTtl("b", "passing", "");
+      if (status === "passing") bench.runner.stop();
+    };
+    const bench: Bench = new Bench({ onResult });
+    bench.add({ id: "a", ttl: 100 });
+    bench.add({ id: "b", ttl: 200 });
+    bench.clock.skip(200);
+    await bench.clock.advance(0);
+    assert.deepEqual([seen, bench.clock.pending], [["a critical", "b critical", "b passing"], 0]);
+  });
+
+  it("ChecksDriver keeps its timer while updates of other checks arrive", () => {
+    const bench = new Bench();
+    bench.add({ id: "silent", ttl: 100 });
+    bench.add({ id: "busy", ttl: 1000 });
+    bench.clock.after = () => assert.fail("a timer that is replaced at each update may never fire");
+    assert.ok(bench.runner.updateTtl("busy", "passing", ""));
+  });
+
+  it("a TTL does not expire after a pause until the sockets have been read", () => {
+    const bench = new Bench();
+    const timers: (() => void)[] = [];
+    bench.clock.after = (_delay, fire) => {
+      timers.push(fire);
+      return { cancel() {} };
+    };
+    bench.add({ id: "c", ttl: 1000 });
+    bench.clock.skip(5000);
+    for (const [readUntil, results] of [
+      [999, []],
+      [1000, ["c critical TTL expired"]],
+    ] as const) {
+      Object.assign(bench.clock, { readUntil: () => readUntil });
+      timers.pop()?.();
+      assert.deepEqual(bench.results, results);
+    }
+  });
+
+  it("check_output_max_size limits a check that asks for more", async () => {
+    const bench = new Bench();
+    bench.outputMax = 3;
+    bench.add({ id: "c", ttl: 1000, outputMaxSize: 100 });
+    for (const output of ["abc", "€€"]) bench.runner.updateTtl("c", "passing", output);
+    assert.deepEqual(bench.results, ["c passing abc", "c passing € ... (captured 3 of 6 bytes)"]);
   });
 });
 
@@ -470,8 +518,55 @@ describe("on-demand check runs", () => {
     bench.http = () => new Promise(() => {});
     bench.add({ ...hourly, timeout: 600_000 });
     const demand = async () => bench.runner.demand("c");
-    await Promise.all([assert.rejects(demand, /has not ended within 40s/), bench.clock.advance(40_000)]);
-    await Promise.all([assert.rejects(demand, /removed/), bench.runner.remove("c")]);
+    await Promise.all([
+      assert.rejects(demand, { code: "timeout", message: /has not ended within 40s/ }),
+      bench.clock.advance(40_000),
+    ]);
+    await Promise.all([assert.rejects(demand, { code: "cancelled", message: /removed/ }), bench.runner.remove("c")]);
+    assert.deepEqual([bench.clock.pending, bench.runner.definitionOf("c")], [0, undefined]);
+  });
+
+  it("ChecksDriver.demand joins a run that has begun, and rejects when the agent stops", async () => {
+    const bench = new Bench();
+    bench.http = () => new Promise(() => {});
+    await bench.once({ http: "http://web/" });
+    const rejected = assert.rejects(async () => bench.runner.demand("c"), /removed/);
+    await bench.clock.advance(2000);
+    assert.deepEqual(bench.runner.progress("c"), { failuresInARow: 0, lastRun: undefined, nextRun: undefined });
+    bench.runner.stop();
+    assert.deepEqual([bench.requests.map(({ cancel }) => cancel?.aborted), bench.clock.pending], [[true], 0]);
+    await rejected;
+  });
+
+  it("ChecksDriver.demand does not return the output of a replaced check", async () => {
+    const bench = new Bench();
+    const ends: ((result: ProcessResult) => void)[] = [];
+    bench.script = () => new Promise((resolve) => ends.push(resolve));
+    for (const program of ["old", "new"]) await bench.once({ args: [program] });
+    const output = bench.runner.demand("c");
+    for (const [at, end] of ends.entries()) end(exited(0, `run ${at + 1}`));
+    assert.equal(await output, "run 2");
+    assert.equal(bench.clock.pending, 1);
+  });
+
+  it("ChecksDriver.demand runs an alias check, but no TTL check and no unknown check", async () => {
+    const bench = new Bench();
+    bench.add({ id: "copy", aliasNode: "self" });
+    bench.add({ id: "beat", ttl: 60_000 });
+    const { runner } = bench;
+    assert.deepEqual([runner.demand("beat"), runner.demand("none"), runner.progress("none")], [undefined, undefined, undefined]);
+    const [output] = await Promise.all([runner.demand("copy"), bench.clock.advance(40_000)]);
+    assert.equal(output, "No checks found.");
+  });
+
+  it("ChecksDriver.progress counts a TTL check's critical updates and its expiry, also across a reload", async () => {
+    const bench = new Bench();
+    bench.add({ id: "c", ttl: 1000 });
+    bench.runner.updateTtl("c", "critical", "");
+    const lastRun = bench.clock.wall();
+    await bench.clock.advance(1000);
+    bench.runner.update({ ...noCheck, id: "c", ttl: 2000 });
+    assert.deepEqual(bench.runner.progress("c"), { failuresInARow: 2, lastRun, nextRun: undefined });
   });
 });
 
@@ -493,21 +588,142 @@ describe("an alias of another node", () => {
     assert.equal(await bench.once({ interval: 0, aliasNode: "SELF" }), "c passing No checks found.");
     assert.equal(bench.followed.size, 0);
   });
+
+  async function following(fields: Partial<CheckDefinition>) {
+    const bench = new Bench();
+    assert.equal(await bench.once({ interval: 0, aliasNode: "other", ...fields }), "c critical ");
+    const [, onResult, onError] = [...bench.followed][0] ?? assert.fail("nothing is followed");
+    /** Takes an error, or the status of a check by the ID of its service. */
+    const resultAfter = async (news: Error | Record<string, string> | undefined) => {
+      const checks = Object.entries(news ?? {}).map(([serviceId, status]) => ({
+        checkId: "c",
+        name: "n",
+        output: "o",
+        serviceId,
+        status,
+      }));
+      if (news instanceof Error) onError(news);
+      else onResult(news && ({ checks, services: [{ id: "db" }, { id: "Web" }] } as unknown as NodeInfo));
+      await bench.clock.advance(0);
+      return bench.results.at(-1);
+    };
+    return { bench, resultAfter };
+  }
+
+  for (const [aliasService, checks, expected] of [
+    ["", { "": "passing", Web: "critical" }, "passing All checks passing."],
+    ["", { Web: "passing" }, "critical Service  could not be found on node other"],
+    ["web", { Web: "warning", db: "critical" }, 'warning Aliased check "n" failing: o'],
+    ["web", { "": "critical", Web: "passing" }, 'critical Aliased check "n" failing: o'],
+    ["web", {}, "passing No checks found."],
+    ["web", undefined, "critical Service web could not be found on node other"],
+    ["api", { "": "passing" }, "critical Service api could not be found on node other"],
+  ] as const)
+    it(`an alias of a remote ${aliasService || "node"} with the checks ${JSON.stringify(checks)} is ${expected}`, async () => {
+      assert.equal(await (await following({ aliasService })).resultAfter(checks), `c ${expected}`);
+    });
+
+  it("an alias of a remote node tolerates one error after each answer, limits its output and ends at stop", async () => {
+    const { bench, resultAfter } = await following({ outputMaxSize: 3 });
+    for (const news of [{ "": "passing" }, new Error("away"), { "": "passing" }, new Error("away")])
+      assert.equal(await resultAfter(news), "c passing All ... (captured 3 of 19 bytes)");
+    bench.runner.stop();
+    assert.equal(bench.followed.size, 0);
+  });
+
+  it("a local alias check takes over the status of an alias of a remote node", async () => {
+    const { bench, resultAfter } = await following({});
+    await resultAfter({ "": "warning" });
+    await bench.once({ id: "local", interval: 0, aliasNode: "self" });
+    assert.equal(bench.local.checks.get("local")?.check.status, "warning");
+  });
 });
 
 describe("checks with persisted alarms", () => {
   /** Returns a function that starts a process `elapsed` after the first, with a new clock. */
-  function restartable(fields: Partial<CheckDefinition>) {
-    const alarms = new Map() as Alarms;
-    return (elapsed: number): Bench => {
-      const bench = new Bench(alarms);
-      bench.clock.wallOffset = elapsed;
+  function restartable(fields: Partial<CheckDefinition>, alarms = new Map()) {
+    return (elapsed: number, changes: Partial<CheckDefinition> = {}): Bench => {
+      const bench = new Bench({ alarms });
+      bench.clock.skip(1000);
+      bench.clock.wallOffset = elapsed - 1000;
       bench.setLocal({ checkId: "c" });
-      bench.add({ id: "c", ...fields });
+      bench.add({ id: "c", ...fields, ...changes });
       bench.runner.resume();
       return bench;
     };
   }
+
+  const deregistering = { serviceId: "web", deregisterCriticalServiceAfter: 60_000 };
+  /** The times of the alarms, counted from the first start. */
+  const dueTimes = (alarms: Map<string, { due?: number }>) =>
+    [...alarms.values()].map(({ due }) => due && due - new VirtualClock().wall());
+
+  it("a TTL check's alarm is due at its expiry, then at its service's deregistration, and ends with the check", async () => {
+    const alarms = new Map();
+    const bench = restartable({ ttl: 10_000, ...deregistering }, alarms)(0);
+    bench.setLocal({ checkId: "plain" });
+    for (const id of ["plain", "unregistered"]) bench.add({ id, ttl: 5000 });
+    assert.deepEqual(dueTimes(alarms), [10_000, 5000]);
+    bench.runner.remove("unregistered");
+    await bench.clock.advance(10_000);
+    assert.deepEqual(dueTimes(alarms), [100_000, undefined]);
+    bench.runner.remove("c");
+    assert.deepEqual([...alarms.keys()], ["check/plain"]);
+  });
+
+  it("an HTTP check's alarm moves when a run begins and when it ends, and a TCP check has none", async () => {
+    const alarms = new Map();
+    const bench = restartable({ http: "http://web/", interval: 10_000, timeout: 3000, failuresBeforeCritical: 2 }, alarms)(0);
+    await bench.clock.advance(5000);
+    assert.deepEqual(dueTimes(alarms), [15_000]);
+    bench.http = () => new Promise((resolve) => bench.clock.after(1000, () => resolve(response(500, "", ""))));
+    await bench.clock.advance(10_000);
+    assert.deepEqual(dueTimes(alarms), [28_000]);
+    await bench.clock.advance(1000);
+    assert.deepEqual(dueTimes(alarms), [26_000]);
+    bench.add({ id: "c", tcp: "web:80", interval: 1000 });
+    assert.deepEqual(dueTimes(alarms), [undefined]);
+  });
+
+  for (const [when, ranFor] of [
+    ["before the agent stopped", 10_000],
+    ["while the agent was stopped", 0],
+  ] as const)
+    it(`a TTL that expired ${when} counts towards deregistration from its expiry, and expires once`, async () => {
+      const startAfter = restartable({ ttl: 10_000, ...deregistering });
+      await startAfter(0).clock.advance(ranFor);
+      assert.deepEqual(startAfter(70_000).reaped, []);
+      const { clock, reaped, results } = startAfter(70_001);
+      assert.deepEqual(reaped, ["web c"]);
+      await clock.advance(30_000);
+      assert.deepEqual([results, reaped], [["c critical TTL expired"], ["web c", "web c"]]);
+    });
+
+  it("a TTL check that fails after a restart counts towards deregistration from that failure", async () => {
+    const startAfter = restartable({ ttl: 600_000, ...deregistering });
+    startAfter(0).runner.updateTtl("c", "passing", "");
+    const { clock, runner, reaped } = startAfter(1000);
+    runner.updateTtl("c", "critical", "");
+    await clock.advance(90_000);
+    assert.deepEqual(reaped, ["web c"]);
+  });
+
+  const hourly = { http: "http://web/", interval: 3_600_000 };
+  for (const [change, before, after, delay] of [
+    ["a shorter TTL", { ttl: 60_000 }, { ttl: 2000 }, 2000],
+    ["a shorter interval", hourly, { interval: 2000 }, 2000],
+    ["TCP instead of HTTP", hourly, { http: "", tcp: "web:80", interval: 2000 }, 1000],
+    ["HTTP instead of a TTL", { ttl: 60_000 }, { ...hourly, ttl: 0, interval: 2000 }, 1000],
+  ] as const)
+    it(`a check with ${change} after a restart follows its new definition`, async () => {
+      const startAfter = restartable(before);
+      startAfter(0);
+      const { clock, results } = startAfter(0, after);
+      await clock.advance(delay - 1);
+      assert.equal(results.length, 1);
+      await clock.advance(1);
+      assert.equal(results.length, 2);
+    });
 
   it("a TTL check with persisted alarms expires at its original deadline after a restart", async () => {
     const startAfter = restartable({ ttl: 10_000 });
