@@ -51,7 +51,7 @@ export interface InstanceAnswerPools {
 }
 
 /** Question types with the same kind get the same entries. */
-type EntryKind = "srv" | "a" | "aaaa" | "any" | "none";
+type EntryKind = "srv" | "altSrv" | "a" | "aaaa" | "any" | "none";
 
 /** The approximate memory of the records of one instance. */
 const instanceBytes = 1024;
@@ -61,7 +61,7 @@ export class ServiceRecords {
   readonly bytes: number;
   readonly instances: readonly CheckServiceNode[];
   readonly #clock: Clock;
-  #settings: Settings | undefined;
+  #config: Settings["config"] | undefined;
   #entries = new Map<EntryKind, MaybePromise<InstanceAnswerPools>>();
   #nameservers: readonly Nameserver[] | undefined;
   readonly #byPort = new Map<string, ServiceRecords>();
@@ -100,7 +100,7 @@ export class ServiceRecords {
    */
   entries(type: number, service: string, datacenter: string, settings: Settings): MaybePromise<InstanceAnswerPools> {
     this.#follow(settings);
-    const kind = entryKind(type);
+    const kind = entryKind(type, settings);
     const known = this.#entries.get(kind);
     if (known !== undefined) return known;
     const steps = buildAnswerPools(this.instances, type, { datacenter, ttl: settings.serviceTtl(service), settings });
@@ -119,6 +119,7 @@ export class ServiceRecords {
   nameservers(settings: Settings): readonly Nameserver[] {
     this.#follow(settings);
     const { datacenter, domain, nodeTtl: ttl } = settings;
+    if (this.#nameservers?.[0]?.server.owner !== domain) this.#nameservers = undefined;
     this.#nameservers ??= this.instances.flatMap(({ node }): Nameserver[] => {
       const target = `${node.node}.node.${datacenter}.${domain}`.toLowerCase();
       const ip = parseUnmappedIp(nodeAddress(node, recordTypes.ANY, false));
@@ -131,9 +132,9 @@ export class ServiceRecords {
   }
 
   /** Records depend on the settings, which a reload replaces. */
-  #follow(settings: Settings): void {
-    if (this.#settings === settings) return;
-    this.#settings = settings;
+  #follow({ config }: Settings): void {
+    if (this.#config === config) return;
+    this.#config = config;
     this.#entries = new Map();
     this.#nameservers = undefined;
   }
@@ -157,10 +158,11 @@ interface RecordContext {
   readonly settings: Settings;
 }
 
-function entryKind(type: number): EntryKind {
+function entryKind(type: number, settings: Settings): EntryKind {
   switch (type) {
     case recordTypes.SRV:
-      return "srv";
+      // Only these entries contain the domain.
+      return settings.alt === undefined ? "altSrv" : "srv";
     case recordTypes.A:
       return "a";
     case recordTypes.AAAA:

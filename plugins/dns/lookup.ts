@@ -29,7 +29,7 @@ import {
 } from "./instances.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { isNameLengthValid } from "./message.ts";
-import { insideZones, type ServiceTarget, splitName, type LookupTarget, parseLookupTarget } from "./names.ts";
+import { zoneOf, type ServiceTarget, splitName, type LookupTarget, parseLookupTarget } from "./names.ts";
 import { preparedQueryAnswerPools, sourceIpOf } from "./prepared.ts";
 import {
   addressRecord,
@@ -159,8 +159,11 @@ export class Lookup {
         return this.#prepared(target, question, settings);
       case "node":
         return this.#node(target.node, target.datacenter, question, settings);
-      case "address":
-        return success([addressRecord(target.owner, settings.nodeTtl, target.address)]);
+      case "address": {
+        const record = addressRecord(target.owner, settings.nodeTtl, target.address);
+        const isWanted = question.type === recordType(record) || question.type === recordTypes.ANY;
+        return isWanted ? success([record]) : success(none, { additionals: [record] });
+      }
       case "parent":
         return this.#withoutRecords(this.#catalog.hasDatacenter(target.datacenter, settings), settings);
       case "srvOnly":
@@ -414,7 +417,7 @@ export class Lookup {
    */
   #hostRecords(host: string, question: Question, settings: Settings): MaybePromise<readonly DnsRecord[]> {
     const labels = splitName(host);
-    if (!insideZones(labels, settings.zones)) {
+    if (zoneOf(labels, settings.zones) === undefined) {
       return settings.recursors.length === 0 ? [] : this.#options.resolve(host, addressTypesFor(question.clientType), settings);
     }
     if (question.depth < 1) {

@@ -20,9 +20,7 @@ export type LookupTarget =
   | ServiceTarget
   | { readonly kind: "query"; readonly idOrName: string; readonly datacenter: string }
   | { readonly kind: "node"; readonly node: string; readonly datacenter: string }
-  /**
-   * The name itself contains the address. `owner` is the name in lower case, in the primary domain.
-   */
+  /** The name itself contains the address. `owner` is the name in lower case. */
   | { readonly kind: "address"; readonly address: Bytes; readonly owner: string }
   /**
    * A PTR question. `address` is undefined if the name does not contain a complete address.
@@ -54,8 +52,8 @@ export interface ServiceTarget {
 export interface Zones {
   /** The labels of the domain, in lower case. */
   readonly domain: readonly string[];
-  /** Undefined if there is no alternative domain. */
-  readonly altDomain: readonly string[] | undefined;
+  /** Empty if there is no alternative domain. */
+  readonly altDomain: readonly string[];
 }
 
 const missing: LookupTarget = { kind: "missing" };
@@ -74,14 +72,14 @@ export function parseLookupTarget(labels: readonly string[], type: number, zones
   const above = zoneLength(labels, zones);
   if (above === undefined) {
     if (labels[labels.length - 1] !== "arpa") return { kind: "outside" };
-    return { kind: "reverse", address: reversed(labels), isParent: beginsAddress(labels) };
+    return { kind: "reverse", address: reversed(labels), isParent: labels.length === 1 || beginsAddress(labels) };
   }
   for (let at = above - 1; at >= 0; at--) {
     const label = labels[at] as string;
     // A port may be called like a keyword: "db.service.query.port.consul".
     if (labels[at + 1] === "port" && at + 1 < above && (at === 0 || labels[at - 1] === "service")) continue;
     if (keywords.has(label)) {
-      return label === "addr" ? addressTarget(labels, at, above, zones) : keywordTarget(labels, at, at + 1, above, label);
+      return label === "addr" ? addressTarget(labels, at) : keywordTarget(labels, at, at + 1, above, label);
     }
     // SRV questions may leave out the word "service": "_db._tcp.consul".
     if (type === recordTypes.SRV && label.startsWith("_")) return keywordTarget(labels, at + 1, at + 1, above, "service");
@@ -98,16 +96,16 @@ function parentOf(labels: readonly string[]): LookupTarget {
   return qualified === undefined ? missing : { kind: "parent", datacenter: qualified.datacenter };
 }
 
-/** Whether `labels` belong to the primary or the alternative domain. */
-export function insideZones(labels: readonly string[], zones: Zones): boolean {
-  return zoneLength(labels, zones) !== undefined;
-}
-
 /** The number of labels to the left of the zone. Undefined for names outside our zones. */
 function zoneLength(labels: readonly string[], zones: Zones): number | undefined {
-  if (endsWith(labels, zones.domain)) return labels.length - zones.domain.length;
-  if (zones.altDomain !== undefined && endsWith(labels, zones.altDomain)) return labels.length - zones.altDomain.length;
-  return undefined;
+  const zone = zoneOf(labels, zones);
+  return zone && labels.length - zone.length;
+}
+
+/** The domain to which `labels` belong. If one domain lies within the other, the longer wins. */
+export function zoneOf(labels: readonly string[], { domain, altDomain }: Zones): readonly string[] | undefined {
+  const primary = endsWith(labels, domain) ? domain : undefined;
+  return altDomain.length > (primary?.length ?? 0) && endsWith(labels, altDomain) ? altDomain : primary;
 }
 
 function endsWith(labels: readonly string[], suffix: readonly string[]): boolean {
@@ -185,7 +183,7 @@ function parseQualifiers(labels: readonly string[]): typeof unqualified | undefi
  * Decodes a name that contains its address, such as "7f000001.addr.dc1.consul". The datacenter is
  * ignored.
  */
-function addressTarget(labels: readonly string[], at: number, above: number, zones: Zones): LookupTarget {
+function addressTarget(labels: readonly string[], at: number): LookupTarget {
   if (at === 0) return { kind: "parent", datacenter: "" };
   if (at !== 1) return missing;
   const hex = labels[0] as string;
@@ -193,7 +191,7 @@ function addressTarget(labels: readonly string[], at: number, above: number, zon
   if (bytes !== 4 && bytes !== 16) return { kind: "empty" };
   const address = fromHex(hex);
   if (address === undefined) return missing;
-  return { kind: "address", address, owner: [...labels.slice(0, above), ...zones.domain].join(".") };
+  return { kind: "address", address, owner: labels.join(".") };
 }
 
 /** Whether the name is one such as "0.10.in-addr.arpa", which has addresses below it. */

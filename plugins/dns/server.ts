@@ -12,7 +12,7 @@ import { parseLookupTarget } from "./names.ts";
 import { withSubnetScope } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
-import { type Settings, settingsOf } from "./settings.ts";
+import { type Settings, settingsFor, settingsOf } from "./settings.ts";
 import { answersMax, type QuerySender, truncateRecursorReply, encodeReplyToFit, type Transport } from "./size.ts";
 import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
 
@@ -69,10 +69,10 @@ export class DnsServer {
    */
   respond(packet: Bytes, transport: Transport, host: string): MaybePromise<Bytes | undefined> {
     if (this.#options.agent.config !== this.#settings.config) this.#settings = this.#read();
-    const settings = this.#settings;
     const began = this.#options.clock.monotonic();
     const decoded = decodeQuery(packet);
     if (decoded.kind !== "query") return decoded.kind === "refuse" ? decoded.reply : undefined;
+    const settings = settingsFor(decoded.query.labels, this.#settings);
     const client = { host, transport };
     const query = withSizeLimit(decoded.query, this.#options.udpBytesMax);
     try {
@@ -173,14 +173,14 @@ export class DnsServer {
 
   #recurse(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
     const { transport } = client;
-    const failed = { ...refused, rcode: rcodes.serverFailure };
-    if (settings.recursors.length === 0) return this.#write(query, flagRecursionAvailable, failed, transport, settings);
+    if (settings.recursors.length === 0)
+      return this.#write(query, flagAuthoritative, this.#options.lookup.missing(settings), transport, settings);
     const kept = this.#wait(query, client);
     if (kept === undefined) return undefined;
     const reply = this.#options.recursors.forward(kept, client, settings);
     return reply.then((found) =>
       found === undefined
-        ? this.#write(kept, flagRecursionAvailable, failed, transport, settings)
+        ? this.#write(kept, 0, { ...refused, rcode: rcodes.serverFailure }, transport, settings)
         : truncateRecursorReply(kept, found, transport),
     );
   }

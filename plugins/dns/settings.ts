@@ -2,15 +2,17 @@ import type { AgentConfig } from "../../core/config/config.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { splitName, type Zones } from "./names.ts";
+import { splitName, zoneOf, type Zones } from "./names.ts";
 import type { SizeRules } from "./size.ts";
 
 /** The agent's settings in the form that DNS needs, computed once per configuration. */
 export interface Settings {
   readonly config: AgentConfig;
   readonly zones: Zones;
-  /** The primary domain without the last dot. */
+  /** The domain of the names in answers, without the last dot. */
   readonly domain: string;
+  /** The settings for questions in `alt_domain`, whose answers stay in that domain. */
+  readonly alt?: Settings;
   /** The names in the SOA record. */
   readonly primary: string;
   readonly mailbox: string;
@@ -39,19 +41,25 @@ export function settingsOf(config: AgentConfig): Settings {
     else recursors.push(address);
   }
   const { udpAnswerLimit, enableTruncate, disableCompression } = config.dns;
-  return {
+  const inDomain = (labels: readonly string[]): Settings => ({
     config,
-    zones: { domain, altDomain: altDomain.length === 0 ? undefined : altDomain },
-    domain: domain.join("."),
-    primary: ["ns", ...domain].join("."),
-    mailbox: ["hostmaster", ...domain].join("."),
+    zones: { domain, altDomain },
+    domain: labels.join("."),
+    primary: ["ns", ...labels].join("."),
+    mailbox: ["hostmaster", ...labels].join("."),
     datacenter: config.datacenter.toLowerCase(),
     nodeTtl: toTtlSeconds(config.dns.nodeTtl),
     recursors,
     badRecursors,
     sizes: { udpAnswerLimit, enableTruncate, compress: !disableCompression },
     serviceTtl: serviceTtls(config.dns.serviceTtl),
-  };
+  });
+  return { ...inDomain(domain), alt: inDomain(altDomain) };
+}
+
+/** The settings that answer a question for this name. */
+export function settingsFor(labels: readonly string[], settings: Settings): Settings {
+  return (zoneOf(labels, settings.zones) === settings.zones.altDomain && settings.alt) || settings;
 }
 
 /** Accepts "8.8.8.8", "8.8.8.8:53", "2001:db8::1", "[2001:db8::1]:53" and "dns.example.com:53". */

@@ -7,8 +7,9 @@ import type { CheckServiceNode, CheckRecord, NodeRecord, ServiceRecord } from ".
 import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
-import type { Consistency, CachedResult, SharedRead, StoreApi } from "../../../core/api/store.ts";
+import type { CachedResult, ReadMeta, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 
 const dnsDefaults: DnsConfig = {
@@ -54,16 +55,19 @@ class FakeStore {
   /** How often the lists were searched. */
   evaluations = 0;
   lastContact = 0;
+  /** Whether results come from the last known state. */
+  isStale = false;
+  /** Whether lists count as too long for a single turn. */
+  isLong = false;
+  readonly queries: { readonly name: string; readonly template: { readonly type: string; readonly regexp: string } }[] = [];
+  /** As in the real store, only a change of the catalog ends an entry. */
   readonly #cache = new Map<string, object>();
 
   changed(): void {
     this.#cache.clear();
   }
 
-  async read<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    options: { readonly datacenter?: string; readonly consistency: Consistency },
-  ) {
+  async read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions) {
     if (this.failure !== undefined) throw this.failure;
     if (
       options.datacenter !== undefined &&
@@ -73,49 +77,54 @@ class FakeStore {
     ) {
       throw new AgentError("no-datacenter", { message: "No path to datacenter" });
     }
-    return { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, result: this.#evaluate(query) };
+    return { meta: this.#meta, result: this.#evaluate(query, options.datacenter || "dc1") };
+  }
+
+  get #meta(): ReadMeta {
+    return { index: 1, knownLeader: true, lastContact: this.lastContact, ...(this.isStale && { isStale: true }) };
   }
 
   async readShared<Kind extends QueryKind, Rendered extends object>(
     request: SharedRead<Kind, Rendered>,
   ): Promise<CachedResult<Rendered>> {
     const { meta, result } = await this.read(request.query, request.options);
-    const rendered = request.render(result, meta);
+    // An undefined item is a pause.
+    const steps = this.isLong && Array.isArray(result) ? request.renderLong?.([undefined, ...result], () => meta) : undefined;
+    const rendered = steps === undefined ? request.render(result, meta) : finish(steps);
     this.#cache.set(request.key, rendered);
     return { meta, rendered };
   }
 
   sharedNow<Rendered extends object>(key: string): CachedResult<Rendered> | undefined {
     const rendered = this.local && this.failure === undefined ? this.#cache.get(key) : undefined;
-    return rendered === undefined
-      ? undefined
-      : { meta: { index: 1, knownLeader: true, lastContact: this.lastContact }, rendered: rendered as Rendered };
+    return rendered === undefined ? undefined : { meta: this.#meta, rendered: rendered as Rendered };
   }
 
-  #evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): QueryResults[Kind] {
+  #evaluate<Kind extends QueryKind>(query: QueryOf<Kind>, datacenter: string): QueryResults[Kind] {
+    const nodesHere = this.nodes.filter((node) => node.datacenter === datacenter);
     this.evaluations++;
     const typedQuery = query as QueryOf<QueryKind>;
     switch (typedQuery.kind) {
       case "checkedInstances":
-        return this.#instances(typedQuery) as unknown as QueryResults[Kind];
+        return this.#instances(typedQuery).filter(({ node }) => node.datacenter === datacenter) as unknown as QueryResults[Kind];
       case "nodeServices": {
         const name = typedQuery.node.toLowerCase();
         const prefix = idPrefixKey(name);
         const node =
-          this.nodes.find((one) => one.node.toLowerCase() === name) ??
-          this.nodes.find((one) => prefix !== undefined && idKey(one.id).startsWith(prefix));
+          nodesHere.find((one) => one.node.toLowerCase() === name) ??
+          nodesHere.find((one) => prefix !== undefined && idKey(one.id).startsWith(prefix));
         return (node === undefined ? undefined : { node, services: [] }) as QueryResults[Kind];
       }
       case "nodes":
-        return this.nodes as unknown as QueryResults[Kind];
+        return nodesHere as unknown as QueryResults[Kind];
       case "preparedQueries":
-        return [] as unknown as QueryResults[Kind];
+        return this.queries as unknown as QueryResults[Kind];
       case "byAddress": {
         const same = (address: string): boolean => {
           const ip = parseUnmappedIp(address);
           return ip !== undefined && formatIp(ip) === typedQuery.address;
         };
-        const nodes = this.nodes.filter((node) => same(node.address));
+        const nodes = nodesHere.filter((node) => same(node.address));
         const services = this.services
           .filter((service) => same(service.address))
           .map((service) => ({ service, node: this.#nodeOf(service) }));
@@ -130,7 +139,8 @@ class FakeStore {
     return this.services
       .filter((service) => {
         if (query.through === "connect") return service.kind === "connect-proxy" && service.meta?.["for"] === query.service;
-        return query.through === undefined && service.service.toLowerCase() === query.service;
+        if (query.through === "ingress") return service.kind === "ingress-gateway" && service.meta?.["for"] === query.service;
+        return service.service.toLowerCase() === query.service;
       })
       .filter((service) => (query.tags ?? []).every((tag) => service.tags.some((own) => own.toLowerCase() === tag)))
       .map((service) => {
@@ -162,7 +172,7 @@ export function fakeAgent(): FakeAgent {
     config: baseConfig as unknown as AgentConfig,
     store: store as unknown as StoreApi,
     cluster: { datacenters: () => ["dc1", "dc2"] },
-    tokens: { get: () => "" },
+    tokens: { get: (name: string) => `${name}-token` },
   };
   return {
     agent: held as unknown as AgentApi,

@@ -35,6 +35,7 @@ export class FakeStream implements ByteStream {
   remote: Address = { host: "127.0.0.1", port: 5000 };
   readonly written: Bytes[] = [];
   aborted: Error | undefined;
+  isWriteClosed = false;
   #chunks: (Bytes | undefined)[] = [];
   #waiting: { readonly resolve: (chunk: Bytes | undefined) => void; readonly reject: (error: Error) => void } | undefined;
 
@@ -64,6 +65,7 @@ export class FakeStream implements ByteStream {
   }
 
   closeWrite(): Promise<void> {
+    this.isWriteClosed = true;
     return Promise.resolve();
   }
 

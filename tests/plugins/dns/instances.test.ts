@@ -1,6 +1,6 @@
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { finish } from "../../../core/types/steps.ts";
-import { buildAnswerPools } from "../../../plugins/dns/instances.ts";
+import { buildAnswerPools, ServiceRecords } from "../../../plugins/dns/instances.ts";
 import { recordTypes } from "../../../plugins/dns/records.ts";
 import { settingsOf } from "../../../plugins/dns/settings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -23,6 +23,13 @@ describe("the DNS record cache of a service instance", () => {
   it("an instance's cached DNS records are reused when another instance changes", () => {
     const before = entryOf(recordTypes.SRV);
     assert.equal(finish(buildAnswerPools([instanceAt("10.0.0.2"), same], recordTypes.SRV, view)).all.list[1], before);
+  });
+
+  it("DNS keeps the records of a named port, but nothing for a port that does not exist", () => {
+    const service = { ...same.service, ports: [{ name: "http", port: 80, isDefault: true }] };
+    const records = new ServiceRecords([{ ...same, service }, same], bench().clock);
+    assert.equal(records.atPort("http"), records.atPort("http"));
+    assert.notEqual(records.atPort("none"), records.atPort("none"));
   });
 
   it("an instance's cached DNS records are not reused for another type, TTL, datacenter or domain", () => {

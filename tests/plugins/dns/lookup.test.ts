@@ -98,8 +98,10 @@ describe("DNS service lookups", () => {
       if (request.isNegative?.(result.rendered)) negative.push(request.query.kind);
       return result;
     };
-    for (const name of ["web.service", "none.service", "none.node"]) await query(on, `${name}.consul`);
-    assert.deepEqual(negative, ["checkedInstances", "nodeServices"]);
+    for (const name of ["web.service.consul", "node-a.node.consul", "1.0.0.127.in-addr.arpa"]) await query(on, name);
+    assert.equal(negative.length, 0);
+    for (const name of ["none.service.consul", "none.node.consul", "9.9.9.9.in-addr.arpa"]) await query(on, name);
+    assert.deepEqual(negative, ["checkedInstances", "nodeServices", "byAddress"]);
   });
 
   it("DNS service lookups use the new domain and service_ttl after a reload", async () => {

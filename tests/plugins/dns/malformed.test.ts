@@ -5,9 +5,10 @@
 import { fc } from "../../support/property.ts";
 import dnsPacket from "dns-packet";
 import { concat, fromHex, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { serviceRecord, nodeRecord } from "./fake-agent.ts";
-import { bench, encodeQuery } from "./script.ts";
+import { bench, benchWith, encodeQuery, printReply, shortAnswer } from "./script.ts";
 
 const plain = toHex(encodeQuery("node-a.node.consul", "A"));
 const header = (flags: string, counts: string): string => `1234${flags}${counts.replaceAll(" ", "")}`;
@@ -65,6 +66,11 @@ const cases: readonly (readonly [string, string, string])[] = [
     `${header("0100", "0001 0000 0000 0001")}${question}0000291000000000000008000800040009 1800`.replace(" ", ""),
     `${header("8101", "0001 0000 0000 0000")}${question}`,
   ],
+  [
+    "DNS returns FORMERR for a query with NSCOUNT 2",
+    header("0100", "0001 0000 0002 0000") + question,
+    "123481010000000000000000",
+  ],
   ["DNS answers a question of class CH", plain.slice(0, -4) + "0003", "=8500"],
   ["DNS answers a question of class 0", plain.slice(0, -4) + "0000", "=8500"],
 ];
@@ -108,6 +114,73 @@ describe("malformed and unusual DNS packets", () => {
       assert.equal((reply[3] as number) & 15, 3);
       assert.deepEqual(reply.subarray(12, packet.length), packet.subarray(12));
     }
+  });
+});
+
+describe("the records after a DNS question", () => {
+  const sized = (hex: string): string => (hex.length / 2).toString(16).padStart(4, "0") + hex;
+  const opt = (options = "", owner = "00"): string => `${owner}002904d000000000${sized(options)}`;
+  const subnet = (hex: string): string => `0008${sized(hex.replaceAll(" ", ""))}`;
+  const address = `000001000100000000${sized("0a000001")}`;
+  const cookie = `000a${sized("0102030405060708")}`;
+  const v4 = subnet("0001 20 10 0a000001");
+  const echoed = opt(subnet("0001 20 00 0a000001"));
+  const v6 = opt(subnet(`0002 80 00 ${"20".repeat(16)}`));
+  const [one, two] = ["0000 0000 0001", "0000 0000 0002"];
+  const cases: readonly [name: string, counts: string, records: string, optOfReply: string][] = [
+    ["a subnet with a scope", one, opt(v4), echoed],
+    ["a subnet between other options", one, opt(`${cookie}${v4}00030000`), echoed],
+    ["an IPv6 subnet", one, v6, v6],
+    ["an empty subnet of family 0", one, opt(subnet("0000 00 00")), opt(subnet("0000 00 00"))],
+    ["another record instead of OPT", one, address, ""],
+    ["another record before OPT", two, address + opt(v4), echoed],
+    ["another record after OPT", two, opt(v4) + address, echoed],
+    ["an answer before OPT", "0001 0000 0001", address + opt(), opt()],
+    ["an authority record before OPT", "0000 0001 0001", address + opt(), opt()],
+    ["two OPT records", two, opt() + opt(v4), echoed],
+    ["fewer records than its header counts", two, opt(), opt()],
+    ["more records than its header counts", one, address + opt(), ""],
+    ["a compressed name in its OPT record", one, opt(cookie, "c01f"), opt()],
+    ["a truncated record after OPT", two, opt() + address.slice(0, -2), "FORMERR"],
+    ["a truncated answer", "0001 0000 0001", opt() + address.slice(0, 6), "FORMERR"],
+    ["truncated options", one, opt(cookie).slice(0, -2), "FORMERR"],
+    ["a truncated option header", one, opt("000a00"), "FORMERR"],
+    ["an option that is longer than its record", one, opt("000a000201"), "FORMERR"],
+    ["a subnet without a scope", one, opt(subnet("0001 00")), "FORMERR"],
+    ["a prefix in family 0", one, opt(subnet("0000 08 00")), "FORMERR"],
+    ["an empty subnet of family 3", one, opt(subnet("0003 00 00")), "FORMERR"],
+    ["an IPv4 prefix of 33 bits", one, opt(subnet("0001 21 00 0a000001")), "FORMERR"],
+    ["an IPv4 subnet of five bytes", one, opt(subnet("0001 20 00 0a00000101")), "FORMERR"],
+    ["an invalid OPT record before a valid one", two, opt(subnet("0001 21 00 0a000001")) + opt(), "FORMERR"],
+  ];
+  for (const [name, counts, records, expected] of cases)
+    it(`DNS ${expected === "FORMERR" ? "returns FORMERR for" : "answers"} a query with ${name}`, async () => {
+      const packet = fromHex(header("0100", `0001 ${counts}`) + question + records) as Uint8Array;
+      const reply = (await withCatalog().respond(packet, "udp")) as Uint8Array;
+      assert.equal(reply[3] === 1 ? "FORMERR" : toHex(reply).split("00047f000001")[1], expected);
+    });
+});
+
+describe("the limits of DNS names", () => {
+  const nameOf = (...lengths: number[]): string => lengths.map((length) => "x".repeat(length)).join(".");
+  for (const [what, name, isValid] of [
+    ["a label of 63 bytes", nameOf(63), true],
+    ["a label of 64 bytes", nameOf(1, 64), false],
+    ["a name of 255 bytes", nameOf(63, 63, 63, 61), true],
+    ["a name of 256 bytes", nameOf(63, 63, 63, 62), false],
+  ] as const)
+    it(`DNS ${isValid ? "accepts" : "rejects"} ${what} in a question and as a node's address`, async () => {
+      const on = await benchWith(`node a ${name}`);
+      assert.equal(await shortAnswer(on, name), isValid ? "REFUSED" : "FORMERR");
+      assert.equal(await shortAnswer(on, "a.node.consul"), isValid ? `NOERROR ${name}` : "NOERROR");
+    });
+
+  it("DNS logs the name of a failed question in the notation of zone files", async () => {
+    const on = bench();
+    on.agent.store.failure = new AgentError("no-leader", { message: "No cluster leader" });
+    const reply = await on.respond(encodeQuery("A !~;\n\u007f\u00f6.node.consul", "A"), "udp");
+    assert.deepEqual(printReply(reply as Uint8Array), ["SERVFAIL aa rd 39 bytes"]);
+    assert.deepEqual(on.telemetry.logged, [String.raw`error | a\ !~\;\010\127\195\182.node.consul. type 1 | No cluster leader`]);
   });
 });
 

@@ -10,7 +10,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { fakeAgent, nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { FakeDatagrams, FakeStream, FakeStreams } from "./fake-network.ts";
-import { encodeQuery, noMetrics, printReply, silentLogger } from "./script.ts";
+import { encodeQuery, printReply, Telemetry } from "./script.ts";
 
 const client = { host: "127.0.0.1", port: 5000 };
 const recursor = { host: "9.9.9.9", port: 53 };
@@ -20,11 +20,12 @@ class Bench {
   readonly datagrams = new FakeDatagrams();
   readonly streams = new FakeStreams();
   readonly fake = fakeAgent();
-  readonly announced: unknown[] = [];
+  readonly announced: unknown[][] = [];
+  readonly telemetry = new Telemetry();
   #lastId = 0;
   readonly lifecycle: Lifecycle;
 
-  constructor() {
+  constructor(ports: object = {}) {
     this.fake.store.nodes.push(nodeRecord({ node: "node-a", address: "127.0.0.1" }));
     this.fake.store.services.push(serviceRecord({ node: "node-a", service: "web", address: "10.0.0.1", port: 80 }));
     const crypto = { randomBytes: () => Uint8Array.of(0xab, ++this.#lastId) } as unknown as Crypto;
@@ -33,18 +34,19 @@ class Bench {
       clock: this.clock,
       random: constantRandom(),
       crypto,
-      logger: silentLogger,
+      logger: this.telemetry.logger,
       extensions: () => [],
-      metrics: noMetrics,
+      metrics: this.telemetry.metrics,
       datagrams: this.datagrams,
       streams: this.streams,
+      ...ports,
     };
     const context = {
       runtime,
       agent: this.fake.agent,
-      logger: silentLogger,
+      logger: this.telemetry.logger,
       extensions: () => [],
-      announce: (_surface: string, address: unknown) => this.announced.push(address),
+      announce: (...listener: unknown[]) => this.announced.push(listener),
     };
     this.lifecycle = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;
   }
@@ -52,7 +54,7 @@ class Bench {
   async start(port = 0): Promise<number> {
     this.fake.configure({ dnsAddrs: [{ host: "127.0.0.1", port }] });
     await this.lifecycle.start?.();
-    return (this.announced[0] as { port: number }).port;
+    return (this.announced[0] as [string, { port: number }])[1].port;
   }
 
   connection(port: number, client = "127.0.0.1"): FakeStream {
@@ -93,7 +95,8 @@ describe("the DNS plugin", () => {
   it("the DNS plugin listens on the same UDP and TCP port and announces it", async () => {
     const bench = new Bench();
     const port = await bench.start(8600);
-    assert.equal(port, 8600);
+    assert.deepEqual([dnsPlugin.name, dnsPlugin.needs], ["dns", ["datagrams", "streams"]]);
+    assert.deepEqual(bench.announced, [["dns", { host: "127.0.0.1", port: 8600 }, ["udp", "tcp"]]]);
     assert.ok(bench.datagrams.sockets.has(8600) && bench.streams.listening.has(8600));
     bench.datagrams.deliver(port, client, encodeQuery("web.service.consul", "A"));
     await settle();
@@ -135,7 +138,78 @@ describe("the DNS plugin", () => {
   it("the DNS plugin rejects a Unix socket address", async () => {
     const bench = new Bench();
     bench.fake.configure({ dnsAddrs: [{ path: "/tmp/dns" }] });
-    await assert.rejects(bench.lifecycle.start?.() ?? Promise.resolve(), /DNS address cannot be a unix socket/);
+    await assert.rejects(bench.lifecycle.start?.() ?? Promise.resolve(), {
+      code: "config-invalid",
+      message: /DNS address cannot be a unix socket/,
+    });
+  });
+
+  for (const [port, code, attempts] of [
+    [0, "address-in-use", 16],
+    [0, "permission-denied", 1],
+    [53, "address-in-use", 1],
+  ] as const)
+    it(`the DNS plugin gives up port ${port} after attempt ${attempts} if listening fails with ${code}`, async () => {
+      const bench = new Bench();
+      let count = 0;
+      bench.streams.listen = () => Promise.reject(new AgentError(code, { message: `attempt ${++count}` }));
+      await assert.rejects(bench.start(port), { message: `attempt ${attempts}` });
+    });
+
+  it("the DNS plugin at 0.0.0.0 also binds ::1, and replies from the address that was asked", async () => {
+    const bench = new Bench();
+    const bound: unknown[] = [];
+    const bind = async (local: { host: string }, _receive: unknown, options: object) => {
+      bound.push([local.host, options]);
+      return { local };
+    };
+    Object.assign(bench.datagrams, { bind });
+    bench.fake.configure({ dnsAddrs: [{ host: "0.0.0.0", port: 53 }] });
+    await bench.lifecycle.start?.();
+    assert.deepEqual(
+      bound,
+      ["0.0.0.0", "::1"].map((host) => [host, { repliesFromDestination: true, inBatches: true }]),
+    );
+  });
+
+  it("the DNS plugin replies to a repeated UDP question at once, and not at all to a response", async () => {
+    const bench = new Bench();
+    const port = await bench.start();
+    const question = encodeQuery("web.service.consul", "A");
+    bench.datagrams.deliver(port, client, question);
+    await settle();
+    for (const packet of [question, recursorReply(question)]) bench.datagrams.deliver(port, client, packet);
+    assert.deepEqual(
+      bench.datagrams.sent.map(({ payload }) => printReply(payload)),
+      [webResponse, webResponse],
+    );
+  });
+
+  it("the DNS plugin answers over TLS with the agent's certificate and the protocol dot", async () => {
+    const secured = new FakeStream();
+    const handshakes: unknown[] = [];
+    const wrap = async (_plain: unknown, ...options: unknown[]) => {
+      handshakes.push(...options);
+      return secured;
+    };
+    const bench = new Bench({ tls: { wrap } });
+    const at = { host: "127.0.0.1", port: 853 };
+    Object.assign(bench.fake.agent, { tls: { serving: (name: string) => ({ cert: `of ${name}` }) } });
+    bench.fake.configure({ dnsTlsAddrs: [at] });
+    await bench.start();
+    bench.connection(853);
+    secured.feed(framed(encodeQuery("web.service.consul", "A")));
+    await settle();
+    assert.deepEqual(handshakes, ["server", { cert: "of dns", protocols: ["dot"] }]);
+    assert.deepEqual([secured.written.map(unframed), bench.announced[1]], [[webResponse], ["dns_tls", at]]);
+    await bench.lifecycle.stop?.(0);
+    assert.equal(bench.streams.listening.size, 0);
+  });
+
+  it("the DNS plugin rejects ports.dns_tls on a runtime without TLS", async () => {
+    const bench = new Bench();
+    bench.fake.configure({ dnsTlsAddrs: [{ host: "127.0.0.1", port: 853 }] });
+    await assert.rejects(bench.start(), { code: "config-invalid", message: /set ports.dns_tls to -1/ });
   });
 });
 
@@ -204,7 +278,69 @@ describe("DNS over TCP", () => {
     short.feed(Uint8Array.of(0, 3, 1, 2, 3));
     await settle();
     assert.ok(ended.aborted !== undefined && short.aborted !== undefined);
+    assert.ok(ended.isWriteClosed && short.isWriteClosed);
+    assert.deepEqual(bench.telemetry.logged, ["debug | The DNS connection was idle | 127.0.0.1"]);
     assert.equal(bench.clock.pending, 0);
+  });
+
+  const refusedQuestion = framed(encodeQuery("example.com", "A"));
+
+  it("DNS over TCP answers no further query while the client does not read, and closes after 8s", async () => {
+    const bench = new Bench();
+    const stream = bench.connection(await bench.start());
+    stream.write = (chunk) => stream.written.push(chunk) < 2;
+    stream.drained = () => new Promise(() => {});
+    stream.feed(Buffer.concat(new Array(500).fill(refusedQuestion)));
+    await settle();
+    // 142 answers of 29 bytes are the first to reach 4 KiB.
+    assert.deepEqual(
+      stream.written.map(({ length }) => length / refusedQuestion.length),
+      [1, 142],
+    );
+    await bench.clock.advance(8000);
+    assert.ok(stream.aborted);
+  });
+
+  it("DNS over TCP sends finished answers while a later query waits", async () => {
+    const bench = new Bench();
+    const stream = bench.connection(await bench.start());
+    bench.fake.store.readShared = () => new Promise(() => {});
+    stream.feed(Buffer.concat([refusedQuestion, refusedQuestion, framed(encodeQuery("web.service.consul", "A"))]));
+    await settle();
+    assert.equal(Buffer.concat(stream.written).length, 2 * refusedQuestion.length);
+  });
+
+  it("DNS over TCP answers a bare header, and closes the connection after a response", async () => {
+    const bench = new Bench();
+    const stream = bench.connection(await bench.start());
+    for (const frame of [framed(new Uint8Array(12)), framed(recursorReply(encodeQuery("a", "A"))), refusedQuestion])
+      stream.feed(frame);
+    await settle();
+    assert.deepEqual([stream.written.map(unframed), stream.isWriteClosed], [[["FORMERR  12 bytes"]], true]);
+  });
+
+  it("DNS over TCP closes a connection for which less than 128 KiB of memory are left", async () => {
+    const bench = new Bench();
+    const accept = bench.streams.listening.get(await bench.start());
+    for (const left of [131_071, 131_072]) {
+      const stream = new FakeStream();
+      Object.assign(stream, { account: { take: (bytes: number) => bytes <= left } });
+      accept?.(stream);
+      assert.equal(stream.aborted === undefined, left === 131_072);
+    }
+  });
+
+  it("DNS over TCP keeps fewer connections if file descriptors are scarce, and counts only open ones", async () => {
+    const bench = new Bench({ host: { fileDescriptorsMax: () => 64 } });
+    const port = await bench.start();
+    const oldest = bench.connection(port);
+    for (let count = 0; count < 64; count++) {
+      bench.connection(port).feed(undefined);
+      await settle();
+    }
+    assert.equal(oldest.aborted, undefined);
+    for (let count = 0; count < 64; count++) bench.connection(port);
+    assert.ok(oldest.aborted);
   });
 
   it("DNS over TCP closes the oldest connection when more than 1,024 are open", async () => {
@@ -224,6 +360,7 @@ describe("DNS over TCP", () => {
     const port = await bench.start();
     const streams = Array.from({ length: 130 }, () => bench.connection(port));
     assert.equal(streams.filter((stream) => stream.aborted !== undefined).length, 2);
+    assert.equal(bench.telemetry.sums["dns.connections_refused"], 2);
     const other = bench.connection(port, "127.0.0.2");
     assert.equal(other.aborted, undefined);
     streams[0]?.abort(new Error("gone"));
@@ -313,6 +450,7 @@ describe("DNS recursion", () => {
     bench.datagrams.deliver(third?.from as number, third?.to ?? recursor, recursorReply(third?.payload as Bytes, 3));
     await settle();
     assert.match(printReply(bench.datagrams.sent[3]?.payload as Bytes)[0] as string, /^NXDOMAIN rd ra/);
+    assert.equal(bench.telemetry.logged[0], "debug | example.com. type 1 | 2 | 9.9.9.9:53");
   });
 
   it("DNS recursion re-resolves a recursor's host name and skips the recursor while that fails", async () => {
@@ -323,13 +461,18 @@ describe("DNS recursion", () => {
       const { host, port: at } = bench.datagrams.sent.at(-1)?.to ?? client;
       return `${host} ${at}`;
     };
+    await bench.clock.advance(100_000);
     assert.equal(await query(), "9.9.9.9 53");
     bench.streams.names.set("dns.example", "10.0.0.5");
     assert.equal(await query(), "10.0.0.5 54");
     bench.streams.names.set("dns.example", "10.0.0.6");
+    await bench.clock.advance(59_999);
+    assert.deepEqual([await query(), await query()], ["10.0.0.5 54", "10.0.0.5 54"]);
+    await bench.clock.advance(1);
+    assert.deepEqual([await query(), await query()], ["10.0.0.5 54", "10.0.0.6 54"]);
+    bench.streams.names.clear();
     await bench.clock.advance(60_000);
-    await query();
-    assert.equal(await query(), "10.0.0.6 54");
+    assert.deepEqual([await query(), await query()], ["10.0.0.6 54", "10.0.0.6 54"]);
   });
 
   it("DNS recursion shuffles the recursors with recursor_strategy = random", async () => {
@@ -346,6 +489,10 @@ describe("DNS recursion", () => {
     await settle();
     await bench.clock.advance(2000);
     assert.deepEqual(printReply(bench.datagrams.sent[1]?.payload as Bytes), ["SERVFAIL rd ra 40 bytes", "additional: OPT 1232"]);
+    assert.deepEqual(bench.telemetry.logged, [
+      "error | 9.9.9.9:53 did not answer within 2000 ms | 9.9.9.9:53",
+      "error | example.com. type 1 | udp",
+    ]);
   });
 
   it("DNS recursion forwards a TCP query over TCP", async () => {
@@ -354,7 +501,7 @@ describe("DNS recursion", () => {
     stream.feed(framed(encodeQuery("example.com", "A")));
     await settle();
     const upstream = bench.streams.connected[0];
-    upstream?.feed(framed(recursorReply((upstream.written[0] as Bytes).subarray(2))));
+    upstream?.feed(framed(Buffer.concat([recursorReply((upstream.written[0] as Bytes).subarray(2)), Buffer.alloc(600)])));
     await settle();
     assert.deepEqual(unframed(stream.written[0]).slice(1), ["answer: example.com 60 A 8.8.8.8"]);
     assert.ok(upstream?.aborted !== undefined);
@@ -384,7 +531,137 @@ describe("DNS recursion", () => {
     assert.match(printReply(answers[0]?.payload as Bytes)[0] as string, /^SERVFAIL/);
     await bench.clock.advance(2000);
     assert.equal(bench.datagrams.sockets.size, 1);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    assert.deepEqual([bench.datagrams.sent.at(-1)?.to, bench.telemetry.sums["dns.recursions_refused"]], [recursor, 1]);
   });
+
+  for (const [text, host, at] of [
+    ["2001:db8::1", "2001:db8::1", 53],
+    ["[2001:db8::1]", "2001:db8::1", 53],
+    ["9.9.9.9:65535", "9.9.9.9", 65_535],
+    ["dns", "10.0.0.5", 53],
+    ["my-dns.corp.example.", "10.0.0.5", 53],
+  ] as const)
+    it(`DNS recursion sends queries for the recursor ${text} to port ${at} of ${host}`, async () => {
+      const { bench, port } = await queryRecursors([text]);
+      bench.streams.names.set(text, "10.0.0.5");
+      bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+      await settle();
+      assert.deepEqual([bench.datagrams.sent[0]?.to, bench.telemetry.logged], [{ host, port: at }, []]);
+    });
+
+  it("DNS recursion logs each invalid recursor once, and does not use it", async () => {
+    const invalid = ["", "9.9.9.9:0", "9.9.9.9:65536", "9.9.9.9:53x", "a:b:53", "[dns]:53", "a b", "a..b"];
+    const { bench, port } = await queryRecursors(invalid);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    assert.deepEqual(printReply(bench.datagrams.sent[0]?.payload as Bytes), ["REFUSED rd 29 bytes"]);
+    assert.deepEqual(
+      bench.telemetry.logged,
+      invalid.map((text) => `error | ${text}`),
+    );
+  });
+
+  for (const [what, resolve, error] of [
+    ["has no address", async () => [], "no such host"],
+    ["cannot be looked up on this runtime", undefined, "no such host"],
+    ["is not found in time", () => new Promise(() => {}), "i/o timeout"],
+  ] as const)
+    it(`DNS recursion skips a recursor whose name ${what}`, async () => {
+      const bench = new Bench();
+      Object.assign(bench.streams, { resolve });
+      bench.fake.configure({ recursors: ["dns", "9.9.9.9"] });
+      bench.datagrams.deliver(await bench.start(), client, encodeQuery("example.com", "A"));
+      await settle();
+      await bench.clock.advance(2000);
+      assert.deepEqual(
+        [bench.datagrams.sent[0]?.to, bench.telemetry.logged[0]],
+        [recursor, `error | lookup dns: ${error} | dns:53`],
+      );
+    });
+
+  it("DNS recursion drops a query of more than 4,096 bytes", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
+    for (const name of ["example.com", "10.in-addr.arpa", "9.9.9.9.in-addr.arpa"])
+      for (const length of [4096, 4097])
+        bench.datagrams.deliver(port, client, Buffer.concat([encodeQuery(name, "A"), Buffer.alloc(length)], length));
+    await settle();
+    assert.deepEqual(
+      bench.datagrams.sent.map(({ payload }) => payload.length),
+      [4096, 4096, 4096],
+    );
+    assert.equal(bench.telemetry.sums["dns.queries_dropped"], 3);
+  });
+
+  /** Asks with two recursors, which send what `reply` returns. "ext" has the host a.example. */
+  async function answerWith(name: string, type: string, reply: (question: Bytes, host: string) => Bytes | undefined) {
+    const { bench, port } = await queryRecursors(["9.9.9.8", "9.9.9.9"]);
+    bench.fake.store.nodes.push(nodeRecord({ node: "ext", address: "a.example" }));
+    bench.fake.store.services.push(serviceRecord({ node: "ext", service: "ext" }));
+    bench.datagrams.deliver(port, client, encodeQuery(name, type));
+    await settle();
+    for (const { from, to, payload } of bench.datagrams.sent) {
+      if (from === port) return printReply(payload).slice(1);
+      const response = reply(payload, to.host);
+      if (response !== undefined) bench.datagrams.deliver(from, to, response);
+      await bench.clock.advance(response === undefined ? 2000 : 0);
+    }
+    return assert.fail("the client got no answer");
+  }
+
+  it("DNS recursion passes on a reply of 512 bytes with records for the reverse name of a prefix", async () => {
+    const reply = (question: Bytes) => Buffer.concat([recursorReply(question), Buffer.alloc(512)], 512);
+    assert.deepEqual(await answerWith("10.in-addr.arpa", "A", reply), ["answer: 10.in-addr.arpa 60 A 8.8.8.8"]);
+  });
+
+  it("DNS adds a recursor's addresses and texts for a host name, and each alias once", async () => {
+    const record = (name: string, type: string, data: unknown) => ({ name, type, ttl: 60, data }) as dnsPacket.Answer;
+    const alias = record("a.example", "CNAME", "b.example");
+    const ofA = [alias, record("b.example", "A", "8.8.8.8"), record(".", "TXT", ["x", "y"]), record("example", "NS", "1.1.1.1")];
+    const ofAaaa = [alias, record("b.example", "CNAME", "c.example"), record("c.example", "AAAA", "2001:db8::1")];
+    const reply = (question: Bytes): Bytes => {
+      const query = dnsPacket.decode(Buffer.from(question));
+      return dnsPacket.encode({ ...query, type: "response", answers: query.questions?.[0]?.type === "A" ? ofA : ofAaaa });
+    };
+    const expected = [
+      "a.example 60 CNAME b.example",
+      "b.example 60 A 8.8.8.8",
+      '. 60 TXT "x" "y"',
+      "b.example 60 CNAME c.example",
+      "c.example 60 AAAA 2001:db8::1",
+    ];
+    assert.deepEqual(
+      (await answerWith("ext.node.consul", "ANY", reply)).slice(1),
+      expected.map((line) => `answer: ${line}`),
+    );
+    assert.deepEqual(
+      (await answerWith("ext.service.consul", "SRV", reply)).slice(1),
+      expected.map((line) => `additional: ${line.replace("60", "0")}`),
+    );
+  });
+
+  it("DNS leaves out a recursor's records whose names it cannot write", async () => {
+    const answers: dnsPacket.Answer[] = [
+      { name: "a!!b", type: "A", data: "8.8.8.8" },
+      { name: "a.example", type: "CNAME", data: "a!" },
+    ];
+    const reply = (question: Bytes) =>
+      dnsPacket
+        .encode({ ...dnsPacket.decode(Buffer.from(question)), type: "response", answers })
+        .map((byte) => (byte === 0x21 ? 0x2e : byte));
+    assert.deepEqual(await answerWith("ext.node.consul", "A", reply), ["answer: ext.node.consul 0 CNAME a.example"]);
+  });
+
+  for (const [what, fail] of [
+    ["is silent", () => undefined],
+    ["sends a malformed reply", (question: Bytes) => recursorReply(question).subarray(0, -12)],
+  ] as const)
+    it(`DNS asks the next recursor for a host name if one ${what}, and returns only the alias after the last`, async () => {
+      const alias = "answer: ext.node.consul 0 CNAME a.example";
+      const second = (question: Bytes, host: string) => (host === "9.9.9.9" ? recursorReply(question) : fail(question));
+      assert.deepEqual(await answerWith("ext.node.consul", "A", second), [alias, "answer: a.example 60 A 8.8.8.8"]);
+      assert.deepEqual(await answerWith("ext.node.consul", "A", fail), [alias]);
+    });
 });
 
 describe("DNS questions that wait", () => {
@@ -408,14 +685,14 @@ describe("DNS questions that wait", () => {
     const { bench, budget, failures, send } = await withHangingStore();
     send("10.0.0.1");
     send("10.0.0.1", 5000);
-    assert.ok(budget.bytes > 0);
+    assert.equal(budget.bytes, 8192 + 36);
     for (const fail of failures) fail();
     await settle();
     assert.deepEqual([budget.bytes, bench.datagrams.sent.length], [0, 1]);
   });
 
   it("the DNS server begins no further lookups for a client with too many dropped questions, but does for others", async () => {
-    const { failures, send } = await withHangingStore();
+    const { bench, failures, send } = await withHangingStore();
     for (let count = 0; count < 7000; count++) send("10.0.0.1");
     assert.equal(failures.length, 2048 + 4096);
     send("10.0.0.2");
@@ -424,5 +701,23 @@ describe("DNS questions that wait", () => {
     await settle();
     send("10.0.0.1");
     assert.equal(failures.length, 1);
+    bench.datagrams.sent.length = 0;
+    failures.pop()?.();
+    await settle();
+    assert.equal(bench.datagrams.sent.length, 1);
+  });
+
+  it("the DNS server divides the lookups of dropped questions among the clients that still have some", async () => {
+    const { failures, send } = await withHangingStore();
+    for (let host = 0; host < 255; host++) for (let count = 0; count < 2; count++) send(`10.0.1.${host}`, 5000);
+    const others = failures.splice(0);
+    const shareAfter = async (ended: typeof failures): Promise<number> => {
+      for (const fail of ended) fail();
+      await settle();
+      for (let count = 0; count < 40; count++) send("10.0.0.1", 5000);
+      return failures.length;
+    };
+    assert.equal(await shareAfter(others.filter((_, at) => at % 2 === 0)), 4096 / 256);
+    assert.equal(await shareAfter(others.slice(0, 256)), 4096 / 128);
   });
 });

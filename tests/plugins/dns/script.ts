@@ -2,12 +2,14 @@
  * Runs the scripts in tests/cases/dns/*.txt. A file consists of blocks. Each block has commands, a
  * line "----", and the expected output.
  *
- *   node NAME ADDRESS [id=…] [meta:KEY=VALUE…] [tagged:NAME=ADDRESS…]
+ *   node NAME ADDRESS [id=…] [dc=dc2] [meta:KEY=VALUE…] [tagged:NAME=ADDRESS…]
  *   service NAME [id=…] [on=NODE] [address=…] [port=…] [ports=NAME:PORT,…] [tags=a,b] [weights=PASSING/WARNING] [tagged:NAME=ADDRESS:PORT…]
  *   check STATUS on=NODE [of=SERVICE ID]
  *   config KEY=JSON…              configuration settings; "dns.KEY" for those in its `dns` part
  *   recursor NAME ADDRESS…        the addresses that the recursor returns for a name
+ *   prepared NAME [regexp=…]      a prepared query without instances; with regexp, a template
  *   query NAME TYPE [edns=BYTES] [subnet=ADDRESS/BITS] [tcp]
+ *   short TYPE NAME…              prints one line for each name: the status and the answers' data
  *
  * A word with spaces is written in double quotes. There is no randomness: instances come in the
  * order in which they were registered.
@@ -27,14 +29,30 @@ import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
 import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
 import { checkRecord, fakeAgent, nodeRecord, serviceRecord } from "./fake-agent.ts";
 
-export const silentLogger: Logger = { log: () => {}, enabled: () => false, child: () => silentLogger };
-export const noMetrics: Metrics = {
-  counter: () => ({ add: () => {} }),
-  gauge: () => ({ set: () => {} }),
-  sample: () => ({ observe: () => {} }),
-};
+/** Keeps the level and the fields of each log line, and the sum of each metric. */
+export class Telemetry {
+  readonly logged: string[] = [];
+  readonly sums: Record<string, number> = {};
+  readonly logger: Logger = {
+    log: (level, _message, fields) => void this.logged.push([level, ...Object.values(fields ?? {})].join(" | ")),
+    enabled: () => true,
+    child: () => this.logger,
+  };
+  readonly metrics: Metrics = {
+    counter: (name) => ({ add: this.#adder(name) }),
+    gauge: () => ({ set: () => {} }),
+    sample: (name, labels) => ({ observe: this.#adder(`${name} ${labels?.["node"]}`) }),
+  };
+
+  #adder(name: string): (value: number) => void {
+    return (value) => {
+      this.sums[name] = (this.sums[name] ?? 0) + value;
+    };
+  }
+}
 
 export interface Bench {
+  readonly telemetry: Telemetry;
   readonly clock: VirtualClock;
   readonly agent: ReturnType<typeof fakeAgent>;
   readonly server: DnsServer;
@@ -49,7 +67,8 @@ export function bench(random = constantRandom(0), { executesQueries = true } = {
   const agent = fakeAgent();
   const clock = new VirtualClock();
   const recursor = new Map<string, readonly string[]>();
-  const common = { agent: agent.agent, clock, logger: silentLogger, metrics: noMetrics };
+  const telemetry = new Telemetry();
+  const common = { agent: agent.agent, clock, logger: telemetry.logger, metrics: telemetry.metrics };
   const lookup = new Lookup({
     ...common,
     random,
@@ -62,6 +81,7 @@ export function bench(random = constantRandom(0), { executesQueries = true } = {
   const recursors = { forward: async () => undefined } as unknown as Recursors;
   const server = new DnsServer({ ...common, lookup, recursors });
   return {
+    telemetry,
     agent,
     clock,
     server,
@@ -85,6 +105,7 @@ export async function runBlock(on: Bench, commands: readonly string[]): Promise<
           nodeRecord({
             node: first,
             address: second,
+            datacenter: options.plain["dc"] ?? "dc1",
             id: options.plain["id"] ?? "",
             meta: options.meta,
             taggedAddresses: options.tagged,
@@ -123,6 +144,17 @@ export async function runBlock(on: Bench, commands: readonly string[]): Promise<
         store.checks.push(checkRecord({ node: options.plain["on"] ?? "node-a", status: first, ...ofService }));
         break;
       }
+      case "prepared": {
+        const { regexp } = options.plain;
+        store.queries.push({
+          name: first,
+          template: { type: regexp === undefined ? "" : "name_prefix_match", regexp: regexp ?? "" },
+        });
+        break;
+      }
+      case "short":
+        for (const name of words.slice(2)) printed.push(`${name} ${first}: ${await shortAnswer(on, name, first)}`);
+        break;
       case "config":
         configure(on, words.slice(1));
         break;
@@ -140,9 +172,23 @@ export async function runBlock(on: Bench, commands: readonly string[]): Promise<
       default:
         throw new Error(`unknown command: ${line}`);
     }
-    store.changed();
+    if (["node", "service", "check", "prepared"].includes(command)) store.changed();
   }
   return printed;
+}
+
+/** The status and the data of the answers, such as "NOERROR 10.0.0.1, 10.0.0.2". */
+export async function shortAnswer(on: Bench, name: string, type = "A"): Promise<string> {
+  const [head = "", ...records] = printReply((await on.respond(encodeQuery(name, type), "udp")) as Bytes);
+  const answers = records.filter((line) => line.startsWith("answer")).map((line) => line.split(" ").slice(4).join(" "));
+  return `${head.split(" ")[0]} ${answers.join(", ")}`.trim();
+}
+
+/** A bench on which these commands have run. */
+export async function benchWith(...commands: readonly string[]): Promise<Bench> {
+  const on = bench();
+  await runBlock(on, commands);
+  return on;
 }
 
 function configure(on: Bench, settings: readonly string[]): void {
@@ -185,7 +231,7 @@ export function encodeQuery(
   options: { readonly edns?: number | undefined; readonly subnet?: string | undefined } = {},
 ): Bytes {
   const [ip, bits] = options.subnet?.split("/") ?? [];
-  const subnet = ip === undefined ? [] : [{ code: 8, ip, sourcePrefixLength: Number(bits), family: 1 }];
+  const subnet = ip === undefined ? [] : [{ code: 8, ip, sourcePrefixLength: Number(bits), family: ip.includes(":") ? 2 : 1 }];
   const opt = { type: "OPT", name: ".", udpPayloadSize: options.edns, flags: 0, options: subnet };
   const additionals = options.edns === undefined ? [] : [opt];
   const message = { id: 4660, type: "query", flags: 0x100, questions: [{ name, type }], additionals };
@@ -200,6 +246,7 @@ interface LooseRecord {
   readonly udpPayloadSize?: number;
   readonly options?: readonly {
     readonly code: number;
+    readonly data: Buffer;
     readonly ip?: string;
     readonly sourcePrefixLength?: number;
     readonly scopePrefixLength?: number;
@@ -236,8 +283,10 @@ export function printReply(reply: Bytes): string[] {
 
 function printRecord(record: LooseRecord): string {
   if (record.type === "OPT") {
-    const subnets = (record.options ?? []).map(
-      (option) => ` subnet ${option.ip}/${option.sourcePrefixLength}/${option.scopePrefixLength}`,
+    const subnets = (record.options ?? []).map((option) =>
+      option.code === 15
+        ? ` EDE ${option.data.readUInt16BE()}`
+        : ` subnet ${option.ip}/${option.sourcePrefixLength}/${option.scopePrefixLength}`,
     );
     return `OPT ${record.udpPayloadSize}${subnets.join("")}`;
   }
