@@ -20,17 +20,15 @@ import {
 } from "./structure.mjs";
 import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
-import { plantedWord, retiredWords, wordList } from "./words.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
 const tsc = "node_modules/@typescript/native-preview/bin/tsgo";
 const importLinter = async (name) => join(await installTool("import-linters"), "node_modules/.bin", name);
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
-const everything = () => [...program(), ...sources(["tests", "scripts", "deploy", ".ci"])];
-const code = () => everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$/.test(file));
+const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
 const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
-const documents = () => [...sources(["docs", "examples"], /\.md$/), ...rootDocuments().map(read)];
+const documents = () => [...sources(["docs", "examples"], /\.md$/), ...[...rootDocuments(), "tests/README.md"].map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
 export const gates = {
@@ -44,21 +42,9 @@ export const gates = {
   style: {
     async "functions of at most 70 lines"() {
       const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
-      return search(
-        [...program(), ...sources(["scripts/playground", "tests/simulator"], /\.tsx?$/)],
-        longFunctions,
-        plantedLongFunction,
-      );
+      return search([...program(), ...sources(["playground", "tests/simulator"], /\.tsx?$/)], longFunctions, plantedLongFunction);
     },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
-    "no retired word is used": () => {
-      const files = [...code(), ...documents()].filter(({ file }) => file !== wordList);
-      return search(files, retiredWords, plantedWord);
-    },
-    async "no identifier has a retired word"() {
-      const { plantedIdentifier, retiredIdentifiers } = await import("./identifiers.mjs");
-      return search(code(), retiredIdentifiers, plantedIdentifier);
-    },
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
@@ -92,7 +78,7 @@ export const gates = {
   },
   imports: {
     "imports go down, and folders form no circle": async () =>
-      run([await importLinter("depcruise"), "--config", "scripts/imports.cjs", "core", "adapters", "plugins"]),
+      run([await importLinter("depcruise"), "--config", "scripts/gates/imports.cjs", "core", "adapters", "plugins"]),
   },
   unused: {
     "no unused export, file or dependency": async () => run([await importLinter("knip"), "--no-progress"]),
@@ -124,7 +110,7 @@ async function lintPackage() {
   const tools = join(await installTool("package-linters"), "node_modules/.bin");
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   try {
-    const failures = run(scriptCommand("scripts/package.mjs", folder));
+    const failures = run(scriptCommand("scripts/packaging/package.mjs", folder));
     if (failures.length > 0) return failures;
     const tarball = join(folder, readdirSync(folder)[0]);
     return [

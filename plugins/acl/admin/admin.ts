@@ -36,6 +36,7 @@ import {
   tokenForRemote,
   type TokenRecord,
   topics,
+  isUnknownTokenError,
   unknownTokenError,
   effectiveWait,
 } from "../../../core/agent/internal.ts";
@@ -159,7 +160,7 @@ export class AclAdmin implements AclAdminApi {
     try {
       return await acl.resolve(secret);
     } catch (error) {
-      if (messageOf(error).includes(unknownTokenError().message)) return undefined;
+      if (isUnknownTokenError(error)) return undefined;
       throw error;
     }
   }

@@ -1,0 +1,32 @@
+/**
+ * A seed has the same history on every engine. The hashes over all events of twenty seeds are
+ * pinned in hashes.txt, and this file runs on Node, Bun and Deno. A change of core/raft,
+ * core/catalog or tests/simulator may change the histories.
+ * `REWRITE=1 scripts/test simulations/determinism` then writes new hashes on one engine, and the
+ * others must agree.
+ */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { simulate } from "../simulator/group/simulate.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/system.ts";
+
+const file = join(root, "tests/simulations/hashes.txt");
+const seeds = 20;
+
+describe("the history of a seed", () => {
+  it("the Raft simulator reproduces the pinned history hashes of 20 seeds", async () => {
+    const lines: string[] = [];
+    for (let seed = 1; seed <= seeds; seed++) {
+      const { hash, events, committed } = await simulate({ seed });
+      lines.push(`${seed} ${hash} ${events} events ${committed} entries`);
+    }
+    const found = `${lines.join("\n")}\n`;
+    if (process.env["REWRITE"] !== undefined) writeFileSync(file, found);
+    assert.equal(
+      found,
+      readFileSync(file, "utf8"),
+      "another history: on purpose? then REWRITE=1 scripts/test simulations/determinism",
+    );
+  });
+});
