@@ -707,6 +707,18 @@ describe("DNS questions that wait", () => {
     assert.equal(bench.datagrams.sent.length, 1);
   });
 
+  it("the DNS server sends nothing for a reverse lookup that has no room to wait for a recursor", async () => {
+    const { bench, send } = await withHangingStore();
+    bench.fake.configure({ recursors: ["9.9.9.9"] });
+    for (let count = 0; count < 2047; count++) send(client.host);
+    const { store } = fakeAgent();
+    bench.fake.store.readShared = store.readShared.bind(store);
+    for (const port of bench.datagrams.sockets.keys())
+      bench.datagrams.deliver(port, client, encodeQuery("9.9.9.9.in-addr.arpa", "PTR"));
+    await settle();
+    assert.deepEqual([bench.datagrams.sent, bench.telemetry.sums["dns.queries_dropped"]], [[], 1]);
+  });
+
   it("the DNS server divides the lookups of dropped questions among the clients that still have some", async () => {
     const { failures, send } = await withHangingStore();
     for (let host = 0; host < 255; host++) for (let count = 0; count < 2; count++) send(`10.0.1.${host}`, 5000);

@@ -90,6 +90,12 @@ describe("the size of DNS answers", () => {
     assert.equal(uncompressedLength(query, sections) + optRecordLength(query), writeReply(query, 0, sections, false));
   });
 
+  it("a high a_record_limit does not lengthen the answer for a node whose address names a service", async () => {
+    const on = await withInstances(9, "dns.aRecordLimit=8");
+    await runBlock(on, ["node a web.service.consul"]);
+    assert.match(await summaryOf(on, "a.node.consul A"), / 6\/0\/0$/);
+  });
+
   it("a shortened SRV answer keeps one address for each target, and the aliases that lead to it", async () => {
     const on = await withInstances(30, "", (at) => (at === 0 ? "unknown.example" : "Alias.service.consul"));
     const hosts = ["alias address=Pair.service.consul", "pair address=10.0.0.1", "pair address=10.0.0.2"];

@@ -14,6 +14,8 @@ import { noCheck } from "./script.ts";
 import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
+const namedPorts: Readonly<Record<string, number>> = { "pop3/tcp": 110, "domain/udp": 53 };
+
 export class Bench {
   readonly clock = new VirtualClock();
   readonly results: string[] = [];
@@ -63,7 +65,7 @@ export class Bench {
         start: () => assert.fail("a check's program runs with limits"),
       },
       streams: {
-        portOf: async (name, network) => ({ "pop3/tcp": 110, "domain/udp": 53 })[`${name}/${network}`],
+        portOf: async (name, network) => namedPorts[`${name}/${network}`],
         connect: (to, options) => {
           this.dialled.push(`${to.host} ${to.port}`);
           return this.dial(options);
