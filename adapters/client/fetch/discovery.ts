@@ -1,5 +1,6 @@
 /** Reads from the agent the discovery chain of a service, and the instances of a target. */
 import type { DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
+import { foldCase, sameName } from "../../../core/types/names.ts";
 import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";
@@ -14,6 +15,8 @@ export interface TargetEndpoints {
   readonly healthy: readonly Endpoint[];
   /** Counts the unhealthy ones, too. */
   readonly count: number;
+  /** In the mesh, the name that the certificates must have. */
+  readonly identity?: string | undefined;
   readonly budget: RetryBudget;
   explanation?: { readonly at: number; readonly error: Promise<ConsulError> };
 }
@@ -56,11 +59,17 @@ export class Discovery {
     return this.#watches.latest<readonly Row[], TargetEndpoints>(key, () => ({
       path: pathTo(`/v1/health/${list}/`, Service),
       query: { dc: Datacenter, filter: Subset?.Filter || undefined },
-      shape: (rows, previous) => ({
-        count: rows.length,
-        healthy: endpointsOf(rows, target, list, previous?.healthy),
-        budget: previous?.budget ?? new RetryBudget(),
-      }),
+      shape(rows, previous) {
+        const identity = list === "connect" ? chooseIdentity(rows, Service, previous?.identity) : undefined;
+        // Gateways and other spellings have no certificate for the name.
+        const fits = ({ Service }: Row) => (list === "connect" ? identityOf(Service) === identity : !Service.Connect?.Native);
+        return {
+          count: rows.length,
+          identity,
+          healthy: endpointsOf(rows.filter(fits), target, previous?.healthy),
+          budget: previous?.budget ?? new RetryBudget(),
+        };
+      },
     }));
   }
 
@@ -90,7 +99,7 @@ export class Discovery {
   async #explainEmpty({ Service: name, Datacenter: dc, Subset }: Target, list: string): Promise<ConsulError> {
     const get = <Body>(path: string) => this.#transport.send<Body>(path, { query: { dc } });
     const names = Object.keys(await get<object>("/v1/catalog/services"));
-    if (!names.some((each) => each.toLowerCase() === name.toLowerCase())) {
+    if (!names.some((each) => sameName(each, name))) {
       // This read needs service:read, and is refused without it.
       await get(pathTo("/v1/config/service-defaults/", name)).catch((error: ConsulError) => {
         if (error.status !== 404 && !lacksConnect(error)) throw error;
@@ -111,22 +120,30 @@ function lacksConnect(error: unknown): boolean {
   return error instanceof ConsulError && (error.status === 501 || error.message.includes("Connect must be enabled"));
 }
 
+/**
+ * The catalog ignores case, but in Consul each spelling of a certificate can have another owner. So
+ * only the caller's spelling counts, or the lower case of a URL's host if no instance has had that.
+ */
+function chooseIdentity(rows: readonly Row[], name: string, previous: string | undefined): string | undefined {
+  if (previous === name) return name;
+  return [name, foldCase(name)].find((spelling) => rows.some(({ Service }) => identityOf(Service) === spelling));
+}
+
+function identityOf({ Proxy: proxy, Service }: Row["Service"]): string {
+  return proxy?.DestinationServiceName || Service;
+}
+
 /** An instance that stays in the list keeps its failures and its running requests. */
-function endpointsOf(rows: readonly Row[], target: Target, list: string, previous: readonly Endpoint[] = []): Endpoint[] {
+function endpointsOf(rows: readonly Row[], target: Target, previous: readonly Endpoint[] = []): Endpoint[] {
   const known = new Map(previous.map((endpoint) => [endpoint.host, endpoint]));
   const endpoints = new Map<string, Endpoint>();
   for (const { Node, Service, Checks } of rows) {
     const worst = ["critical", "maintenance", "warning"].find((status) => Checks?.some(({ Status }) => Status === status));
     const { Passing = 1, Warning = 1 } = Service.Weights ?? {};
     const weight = worst === undefined ? Passing : worst === "warning" && !target.Subset?.OnlyPassing ? Warning : 0;
-    // Gateways and other spellings have no certificate for the name.
-    const fits =
-      list === "connect"
-        ? (Service.Proxy?.DestinationServiceName || Service.Service) === target.Service
-        : !Service.Connect?.Native;
     const address = Service.Address || Node.Address;
     // Any text can be registered as an address, and one with "/" or "@" would change the URL.
-    if (!(weight > 0 && fits && Service.Port && /^[\w.:-]+$/.test(address))) continue;
+    if (!(weight > 0 && Service.Port && /^[\w.:-]+$/.test(address))) continue;
     const fresh = new Endpoint(address, Service.Port, target.Datacenter ?? Node.Datacenter);
     const endpoint = known.get(fresh.host) ?? fresh;
     endpoint.weight = weight;

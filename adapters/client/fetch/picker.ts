@@ -1,4 +1,5 @@
 /** Picks an endpoint from the watched lists, and takes the outcome. All clients use it. */
+import { sameName } from "../../../core/types/names.ts";
 import { ConsulError, isTemporary } from "../errors.ts";
 import { availableEndpoints, type Endpoint, hashKeyOf, type Outcome, pickByPolicy, recordOutcome } from "./balancer.ts";
 import type { Discovery, TargetEndpoints } from "./discovery.ts";
@@ -45,8 +46,8 @@ export async function pick(context: PickContext, pickRequest: PickRequest): Prom
   let repeated: Candidates | undefined;
   let explain: (() => Promise<unknown>) | undefined;
   for (const target of plan.targets) {
-    const service = target.Service;
-    const isMutual = context.as !== undefined && (request.url.protocol === "https:" || !context.plaintext.includes(service));
+    const allowsPlaintext = context.plaintext.some((name) => sameName(name, target.Service));
+    const isMutual = context.as !== undefined && (request.url.protocol === "https:" || !allowsPlaintext);
     let instances: TargetEndpoints;
     try {
       instances = await instancesOf(context.discovery, target, isMutual);
@@ -55,7 +56,7 @@ export async function pick(context: PickContext, pickRequest: PickRequest): Prom
       explain ??= async () => error;
       continue;
     }
-    const { healthy } = instances;
+    const { healthy, identity: service = target.Service } = instances;
     const candidatesOf = (endpoints: readonly Endpoint[]) =>
       endpoints.length > 0 ? { service, isMutual, instances, endpoints } : undefined;
     const available = candidatesOf(availableEndpoints(healthy, tried));

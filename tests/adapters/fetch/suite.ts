@@ -78,6 +78,26 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await reaches("http://weighed/", "no-instance");
   },
 
+  async "consul.fetch finds a name with capitals in the mesh, but accepts no certificate of a third spelling"(_, address) {
+    const options = { consul: { address, timeout: waitLimit, shutdownDelay: 0 }, address: "127.0.0.1" };
+    using site = createSite(address, { as: "web" });
+    await using _lower = await serve("spelt", () => new Response("lower"), options);
+    await using upper = await serve("SPELT", () => new Response("upper"), options);
+    await site.reaches("http://SPELT/", "upper");
+    await site.list("spelt", "impostor", upper.port, { Connect: { Native: true } });
+    for (const name of ["Spelt", "spelt"]) assert.deepEqual(await site.count(`http://${name}/`, 6), { lower: 6 });
+    await upper.close();
+    await site.reaches("http://SPELT/", "no-instance");
+  },
+
+  async "consul.fetch applies the option plaintext and a resolver to a name in any letter case"(_, address) {
+    using site = createSite(address, { as: "web", plaintext: ["cased"] });
+    for (const id of ["cased1", "cased2"]) await site.start("cased", id);
+    const Subsets = { first: { Filter: "Service.ID == cased1" } };
+    await site.configure("service-resolver", "cased", { DefaultSubset: "first", Subsets });
+    assert.deepEqual(await site.count("http://Cased/", 4), { cased1: 4 });
+  },
+
   async "consul.fetch rejects unknown services, invalid URLs and malformed instance addresses"({ consul, list }) {
     assert.equal(await codeOf(consul.fetch("http://localhost/")), "unknown-service");
     for (const url of ["/path", "http://web:80a/", "http://web:81/", "ftp://web/", "http://a:b@web/"])
