@@ -226,14 +226,17 @@ export class BlockingQueryCache {
 
 interface Failure {
   readonly status?: number;
+  readonly message?: string;
   readonly code?: string;
   readonly cause?: Failure;
 }
 
 /** At its limit, an agent answers 429. Consul 1.8 closes a new connection without a response. */
-function isAgentFull({ status, cause }: Failure): boolean {
+function isAgentFull({ status, message = "", cause }: Failure): boolean {
+  // Only the text tells this limit from a rate limit, which polling would make worse.
+  if (status === 429) return message.includes("too many concurrent");
   // Node's `fetch` wraps the error of its socket.
-  return status === 429 || [cause, cause?.cause].some((error) => closedConnectionCodes.includes(error?.code ?? ""));
+  return [cause, cause?.cause].some((error) => closedConnectionCodes.includes(error?.code ?? ""));
 }
 
 function abortIfAllowed(controller: AbortController | undefined): void {

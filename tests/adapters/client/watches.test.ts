@@ -12,7 +12,7 @@ const respond = (body: string) => Response.json(body, { headers: { "X-Consul-Ind
 function openCache(test: Cleanup, fetch: NonNullable<ClientOptions["fetch"]>) {
   const cache = new BlockingQueryCache(createTransport({ address: "agent", timeout: waitLimit, fetch }), 2 * waitLimit, () => {});
   test.after(() => cache.stop());
-  return async () => cache.latest<string, string>("key", () => ({ path: "/", shape: (body) => body }));
+  return async (key = "key") => cache.latest<string, string>(key, () => ({ path: "/", shape: (body) => body }));
 }
 
 describe("BlockingQueryCache", () => {
@@ -44,6 +44,24 @@ describe("BlockingQueryCache", () => {
       "room",
     );
   });
+
+  for (const [text, expected] of [
+    ["rate limit exceeded", 10],
+    ["Your IP is issuing too many concurrent connections", 6],
+  ] as const)
+    itWithCleanup(`BlockingQueryCache holds ${expected} of 10 blocking queries after a 429 with "${text}"`, async (test) => {
+      const refusals = [new Response(text, { status: 429 })];
+      let blocked = 0;
+      const read = openCache(test, async (url) =>
+        url.includes("index=") ? new Promise(() => blocked++) : (refusals.pop() ?? respond("state")),
+      );
+      for (let key = 0; key < 10; key++) await read(`${key}`);
+      await waitFor(
+        async () => blocked,
+        (count) => count >= expected,
+      );
+      assert.equal(blocked, expected);
+    });
 
   itWithCleanup("BlockingQueryCache does not take an agent for full because of the text of its error", async (test) => {
     const responses = [new Response("rpc error: ECONNRESET", { status: 500 })];
