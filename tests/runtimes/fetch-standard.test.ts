@@ -8,7 +8,7 @@ import undici from "undici/index.js";
 import { createClient as createPortableClient } from "../../adapters/client/fetch/fetch.ts";
 import { rewriteLocation } from "../../adapters/client/fetch/redirect.ts";
 import { serviceUrlOf } from "../../adapters/client/fetch/service-url.ts";
-import { serve } from "../../adapters/client/mesh/mesh.ts";
+import { connect, serve } from "../../adapters/client/mesh/mesh.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -59,7 +59,8 @@ describe("consul.fetch and the Fetch standard", () => {
     const [first, second, outside] = ports.map((port) => `http://127.0.0.1:${port}/`);
     for (const { fetch } of [site.consul, portable]) {
       const follow = async (to?: string) => (await fetch(`http://in/?${to}`, { headers, requestTimeout: "1000h" })).text();
-      for (const to of ["//HOST/", "http://IN:80/", first, first, second, second]) assert.equal(await follow(to), "abc", to);
+      for (const to of ["//HOST/", "http://IN:80/", "http://in:8080/", first, first, second, second])
+        assert.equal(await follow(to), "abc", to);
       assert.equal(await follow(outside), "");
       for (const to of ["loop", "file:///etc/passwd", "http://HOST@localhost/"]) await assert.rejects(follow(to), TypeError);
       await assert.rejects(fetch("http://in/?/", { redirect: "error" }), TypeError);
@@ -76,8 +77,29 @@ describe("consul.fetch and the Fetch standard", () => {
     using site = createSite(agent.url!, { as: "web" });
     await site.reaches("http://bank/", "web");
     await site.reaches("https://front/?http://front/", "web");
+    assert.equal(await site.said("http://front/?http://front:8080/"), "web");
     await assert.rejects(site.said(`http://front/?https://127.0.0.1:${bank.port}/`), /redirect to the host/);
     await assert.rejects(site.said(`http://front/?http://127.0.0.1:${bank.port}/`), /redirects a call with mutual TLS/);
+  });
+
+  it("consul.fetch follows a redirect to the instance that it names", async () => {
+    using site = createSite(agent.url!);
+    const leader = await site.start("elected", "leader");
+    await site.start("elected", "follower", { Weights: { Passing: 1000, Warning: 1 } }, redirecting);
+    const counts = await site.count(`http://elected/?http://127.0.0.1:${leader.port}/`, 10);
+    assert.ok(Object.keys(counts).every((text) => text.startsWith("leader")) && counts.leader, JSON.stringify(counts));
+  });
+
+  it("connect().fetch verifies integrity, and refuses a redirect if it is told to", async () => {
+    const consul = { address: agent.url!, timeout: waitLimit, shutdownDelay: 0 };
+    const respond = ({ url }: Request) => (url.endsWith("/old") ? Response.redirect("http://moved/") : new Response("a"));
+    await using _server = await serve("moved", respond, { consul, address: "127.0.0.1" });
+    await using upstream = await connect("moved", { consul, as: "web" });
+    const integrity = `sha256-${createHash("sha256").update("a").digest("base64")}`;
+    assert.equal(await (await upstream.fetch("/", { integrity, redirect: "error" })).text(), "a");
+    assert.equal((await upstream.fetch("/old")).status, 302);
+    await assert.rejects(upstream.fetch("/", { integrity: "sha256-a" }), /TypeError.*does not match/);
+    await assert.rejects(upstream.fetch("/old", { redirect: "error" }), /TypeError.*answered 302/);
   });
 
   it("a redirect to HTTPS by an instance with TLS keeps its scheme when it is rewritten", () => {

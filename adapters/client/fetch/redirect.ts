@@ -18,6 +18,13 @@ export function isRedirect(status: number): boolean {
   return redirectStatuses.includes(status);
 }
 
+/** Throws if the response is a redirect that the caller has forbidden. */
+export function enforceRedirectMode(response: Response, { redirect }: RequestInit, origin: string): void {
+  if (redirect !== "error" || !isRedirect(response.status)) return;
+  response.body?.cancel().catch(() => {});
+  throw new TypeError(`${origin} answered ${response.status}, and options.redirect is "error"`);
+}
+
 /**
  * Servers build `Location` from `Host`, which names the instance. This puts the service there, as a
  * reverse proxy does. `host` is the header, if the caller has chosen it.
@@ -31,8 +38,9 @@ export function rewriteLocation(location: string, url: ServiceUrl, picked: PickR
   const names = [url.service, picked.service].map(encodeURIComponent);
   if (isHttps && picked.security === "none") return names.some(isNamed) ? `https://${names[0]}${rest}` : location;
   // The scheme of the call stays, because a server behind a sidecar does not know of TLS.
-  const { endpoint } = picked;
-  const aliases = [endpoint.host, host, ...names, ...names.map((name) => `${name}:${endpoint.port}`)];
+  // Nor does it know the sidecar's port, so it names its own.
+  const port = /:\d+$/.exec(authority)?.[0] ?? "";
+  const aliases = [picked.endpoint.host, host, ...names.map((name) => name + port)];
   if (!aliases.some(isNamed)) return location;
   // The next instance of a service with HTTPS must not be one without.
   return (isHttps && picked.security === "tls" ? `https://${names[0]}` : url.origin) + rest;

@@ -5,7 +5,7 @@ import { ConsulError } from "../errors.ts";
 import { isReplayable } from "./body.ts";
 import { Call, isIdempotent, route } from "./call.ts";
 import type { PickContext, PickResult } from "./picker.ts";
-import { type Hop, isRedirect, nextHop, redirectedInit, rewriteLocation } from "./redirect.ts";
+import { enforceRedirectMode, type Hop, isRedirect, nextHop, redirectedInit, rewriteLocation } from "./redirect.ts";
 import { hrefOf, toRequestInit } from "./request-init.ts";
 import { verifyIntegrity, withFields, withHeaders } from "./response.ts";
 import { applyHeaderModifiers, type RoutePlan } from "./routing.ts";
@@ -34,8 +34,9 @@ export async function fetchService(context: FetchContext, input: string | URL | 
     const { response, picked }: HopResult = await (hop.kind === "service"
       ? sendToService(context, hop, init, timeout)
       : sendToHost(hop.url, init, timeout ?? context.requestTimeout));
+    enforceRedirectMode(response, init, hop.url.origin);
     const { status, headers } = response;
-    if (!isRedirect(status) || init.redirect === "manual" || (init.redirect === "follow" && !headers.has("location"))) {
+    if (!isRedirect(status) || init.redirect === "manual" || !headers.has("location")) {
       if (integrity) await verifyIntegrity(response, `${integrity}`);
       // A browser has dealt with the redirect itself.
       if (response.redirected || status === 0) return response;
@@ -43,7 +44,6 @@ export async function fetchService(context: FetchContext, input: string | URL | 
       return withFields(response, { ...fields, redirected: redirects > 0 });
     }
     response.body?.cancel().catch(() => {});
-    if (init.redirect === "error") throw new TypeError(`${hop.url.origin} answered ${status}, and options.redirect is "error"`);
     hop = nextHop(hop, headers.get("location")!, picked);
     init = redirectedInit(init, status, hop);
   }

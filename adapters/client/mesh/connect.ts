@@ -6,8 +6,9 @@ import { boolean, nonEmpty, type Rules } from "../../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
 import { ConsulError } from "../errors.ts";
 import { unlessAborted } from "../fetch/call.ts";
+import { enforceRedirectMode } from "../fetch/redirect.ts";
 import { hrefOf, toRequestInit } from "../fetch/request-init.ts";
-import { withFields } from "../fetch/response.ts";
+import { verifyIntegrity, withFields } from "../fetch/response.ts";
 import { isUnsent, Pool } from "../node-http/pool.ts";
 import { toConsulError, consulRules, joinMesh } from "./join.ts";
 import { meshRoute } from "./sender.ts";
@@ -52,7 +53,11 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
     const url = new URL(hrefOf(input), base);
     const init = await toRequestInit(input, given);
     try {
-      return await sendToFirstReachable(await unlessAborted(joined.mesh.find(destination), init.signal ?? undefined), url, init);
+      const targets = await unlessAborted(joined.mesh.find(destination), init.signal ?? undefined);
+      const response = await sendToFirstReachable(targets, url, init);
+      enforceRedirectMode(response, init, url.origin);
+      if (init.integrity) await verifyIntegrity(response, `${init.integrity}`);
+      return response;
     } catch (error) {
       init.signal?.throwIfAborted();
       throw Object(error).name === "TypeError" ? error : toConsulError(`The call of "${name}" failed`, error);
