@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createSite } from "../adapters/fetch/suite.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
-import { root, run, temporaryFolder, toolModules } from "../support/system.ts";
+import { root, run, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 
 const tools = toolModules("test-runners");
@@ -69,7 +69,7 @@ const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: fa
 (async () => {
   const body = "x".repeat(1e6);
   for (let round = 0; round < 3; round++) {
-    assert.equal((await axios.post("http://web/", body.slice(0, 1e5))).data.length, 1e5);
+    assert.equal((await axios.post("http://web/", body)).data.length, body.length);
     assert.equal((await axios.get("http://web/routed", { headers: { Via: "me" } })).data, "other /routed me");
     assert.equal((await axios.get("http://absent/mocked")).data, "mock");
     assert.equal((await consul.fetch("http://web/", { method: "POST", body }).then((response) => response.text())).length, body.length);

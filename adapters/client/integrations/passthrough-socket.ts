@@ -3,10 +3,15 @@
  * depends on the request, so this socket connects when the head is written to it.
  */
 import type { Buffer } from "node:buffer";
-import type { Socket } from "node:net";
+import { channel } from "node:diagnostics_channel";
+import type { ClientRequest } from "node:http";
+import type { AddressInfo, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { Call } from "../fetch/call.ts";
 import type { Http1Connection } from "../node-http/http1.ts";
+
+/** Node publishes here when the head of a response has arrived. */
+const responseChannel = channel("http.client.response.finish");
 
 export interface RequestHead {
   readonly method: string;
@@ -28,6 +33,7 @@ export function createPassthroughSocket(start: Start): Duplex {
     };
     if (outer.destroyed) return cancel();
     socket = connection.socket;
+    liftListenerLimit(socket);
     socket.once("data", (first: Buffer) => call.reportStatus(Number(first.toString("latin1").split(" ", 2)[1])));
     socket.on("data", (chunk) => outer.push(chunk) || socket?.pause());
     socket.on("error", (error) => {
@@ -53,6 +59,20 @@ export function createPassthroughSocket(start: Start): Duplex {
     },
   });
   return Object.assign(outer, { connecting: false, address: () => socket?.address() ?? {} });
+}
+
+/**
+ * The request's own socket is a mock, which borrows the handle of a real socket. Ours has none, so
+ * Node adds a listener of "connect" to the mock for each chunk. They end with the one request.
+ */
+function liftListenerLimit(socket: Socket): void {
+  const { localPort } = socket;
+  const onResponse = (message: unknown): void => {
+    const mock = (message as { readonly request: ClientRequest }).request.socket;
+    if ((mock?.address?.() as AddressInfo | undefined)?.port === localPort) mock?.setMaxListeners(0);
+  };
+  responseChannel.subscribe(onResponse);
+  socket.once("close", () => responseChannel.unsubscribe(onResponse));
 }
 
 function parseHead(bytes: Buffer): RequestHead {
