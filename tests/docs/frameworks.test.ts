@@ -1,7 +1,8 @@
 /** The recipes for NestJS and Next.js, and the tools that restart a program when a file changes. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { after, before, type TestContext } from "node:test";
@@ -38,7 +39,7 @@ async function openProject(test: TestContext, recipe?: string) {
   for (const { file, code } of recipe ? listingsOf(`docs/recipes/${recipe}.md`) : []) save(file!, code);
   const common = { CONSUL_HTTP_ADDR: address, PORT: port, NEXT_TELEMETRY_DISABLED: "1" };
   const start = (command: readonly string[], env?: object) => startService(test, command, folder, { ...common, ...env });
-  return { save, start, port, otherPort };
+  return { folder, save, start, port, otherPort };
 }
 
 type Program = ReturnType<typeof startService>;
@@ -49,6 +50,17 @@ const untilListed = (name: string, count: number, program: Program) =>
     ({ length }) => length === count,
     program.output,
   );
+
+/** A program can run before its watcher is ready. Most tools do not say when, but inotify does. */
+async function untilWatched(file: string, { child, output }: Program): Promise<void> {
+  const folder = `/proc/${child.pid}/fdinfo`;
+  const entry = ` ino:${statSync(file, { bigint: true }).ino.toString(16)} `;
+  await waitFor(
+    () => Promise.all(readdirSync(folder).map((name) => readFile(join(folder, name), "utf8").catch(() => ""))),
+    (descriptors) => descriptors.some((text) => text.includes(entry)),
+    output,
+  );
+}
 
 async function order(host: string, send: FetchClient["fetch"] = consul.fetch): Promise<void> {
   assert.equal(await (await send(`http://${host}/orders`, { method: "POST" })).text(), "charged");
@@ -106,16 +118,20 @@ describe("the client under frameworks and development tools", () => {
     tsx: [tool("tsx"), "watch"],
   }))
     it(`a server under ${name} is listed once after each change, and not after its stop`, async (test) => {
-      const { save, start, port } = await openProject(test);
+      const { folder, start, port } = await openProject(test);
+      const file = join(folder, "main.mjs");
       let program: Program | undefined;
       for (const status of ["passing", "warning", "critical"]) {
-        save(
-          "main.mjs",
+        if (program) await untilWatched(file, program);
+        // A truncation would be a second change, and restart twice. No version is shorter.
+        writeFileSync(
+          file,
           `import { createServer } from "node:http";
           import { createClient } from "proconsul/fetch";
           const server = globalThis.Bun?.serve({ port: ${port}, fetch: () => new Response() }) ?? createServer().listen(${port});
           await createClient({ shutdownDelay: 0 }).register(server, { name: "${name}", ttl: "1h", check: () => "${status}" });
           console.log("${status}", process.pid);`,
+          { flag: program ? "r+" : "w" },
         );
         program ??= start([...command, "main.mjs"]);
         await program.said(status);
@@ -141,13 +157,13 @@ describe("the client under frameworks and development tools", () => {
     };
     save("tsconfig.json", JSON.stringify({ compilerOptions }));
     const watching = start([tool("nest"), "start", "--watch", "--no-shell"]);
-    await watching.said("Found ");
+    await watching.said("Watching for file changes");
     assert.match(watching.output(), /Found 0 errors/);
     const [first] = await untilListed("orders", 1, watching);
     save("src/added.ts", "export {};");
     await waitFor(
       () => consul.service("orders").healthy(),
-      (all) => all.some(({ id }) => id !== first!.id),
+      (all) => all.length === 1 && all[0]!.id !== first!.id,
       watching.output,
     );
     assert.deepEqual(await statusesOf(address, "orders"), ["passing"]);
