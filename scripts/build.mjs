@@ -97,7 +97,7 @@ await build({
   ...commonJs,
   entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
   platform: "node",
-  // Only `createRequire` gets it, which also takes a path.
+  // `createRequire` also takes a path, and the client only compares it.
   define: { "import.meta.url": "__filename" },
   minifySyntax: true,
   minifyWhitespace: true,

@@ -38,9 +38,10 @@ export interface Client {
 export function createClientParts(
   options: Parsed<ClientOptions>,
   onChange?: Lifecycle["onChange"],
+  platform?: Lifecycle["platform"],
 ): { readonly client: Client; readonly transport: Transport; readonly tracked: Transport; readonly lifecycle: Lifecycle } {
   const transport = createTransport(options);
-  const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange };
+  const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
   // The shutdown ends only the user's watches. That of a lock must last as long as its work.
   const tracked: Transport = { ...transport, trackWatch: (end) => addParticipant(lifecycle, { end }) };
   const close = () => closeClient(lifecycle);

@@ -131,8 +131,8 @@ export interface Definition {
   readonly manualChecks: readonly CheckOptions[];
   readonly ttl: number;
   readonly check: (() => unknown) | undefined;
-  /** The body of a registration whose TTL check begins with this status, and has the marker. */
-  body(status: string, marker: string): object;
+  /** The body of a registration whose TTL check begins with this status, and has the UID. */
+  body(status: string, uid: string): object;
 }
 
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
@@ -143,15 +143,15 @@ export function parseRegistration(given: RegistrationOptions): Definition {
   const [check, checks] = splitChecks(options);
   const own = checks.find((each) => each.ttl && !each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notesWith = (marker: string) => [own?.notes, marker].filter(Boolean).join(" ");
-  const body = (status: string, marker: string) => ({
+  const notesWith = (uid: string) => [own?.notes, uid].filter(Boolean).join(" ");
+  const body = (status: string, uid: string) => ({
     ...options,
     id,
     // These two belong to the check.
     ttl: undefined,
     deregisterCriticalServiceAfter: undefined,
     weights: { passing: 1, warning: 1, ...options.weights },
-    check: checkBody({ ...own, id: `service:${id}`, notes: notesWith(marker), status, ttl, deregisterCriticalServiceAfter }),
+    check: checkBody({ ...own, id: `service:${id}`, notes: notesWith(uid), status, ttl, deregisterCriticalServiceAfter }),
     checks: checks.filter((each) => each !== own).map(checkBody),
   });
   const manualChecks = checks.filter((each) => each.ttl && each.id);

@@ -1,24 +1,27 @@
-/** Finds the instances that a new registration replaces, by the marker in their check's notes. */
+/** Finds the instances that a new registration replaces, by the UID in their check's notes. */
 import { type Definition, processTag } from "./definition.ts";
 import type { ConsulError } from "./errors.ts";
-import { bindLoopbackPort, isLoopbackPortFree, networkId } from "./liveness.ts";
+import type { Platform } from "./platform.ts";
 import { singleton } from "./singleton.ts";
-import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
+import { pathTo, type Transport } from "./transport.ts";
 
 /** Has the tag of the process, a serial number, the loopback port and the network's ID. */
-const markerPattern = /proconsul\((\w+),\d+,(\d*),(\w*)\)$/;
+const uidPattern = /proconsul\((\w+),\d+,(\d*),(\w*)\)$/;
 /** An agent that is not in use must not hold up a start. */
 const otherAgentTimeout = 1000;
 let serial = 0;
 
-/** Stops the registrations of this thread, by marker. A hot reload evaluates this module again. */
-const stoppers = singleton("registrations", new Map<string, () => Promise<unknown>>());
+/** The registrations of this thread, by UID. A hot reload evaluates this module again. */
+const registrations = singleton("registrations", new Map<string, RegistrationIdentity>());
 
-/** The identity of one registration. */
-export interface Owner {
-  readonly marker: string;
-  readonly network: string;
+export interface RegistrationIdentity {
+  /** Tells apart the registrations that have had the same ID. */
+  readonly uid: string;
+  readonly network: string | undefined;
   readonly loopbackPort: number | undefined;
+  readonly platform: Platform | undefined;
+  /** A successor in the same thread calls this. */
+  stop(): Promise<unknown>;
   release(): void;
 }
 
@@ -26,86 +29,135 @@ export interface Owner {
 export interface AgentInstance {
   readonly agent: string;
   readonly id: string;
-  readonly marker: string;
+  readonly uid: string;
   readonly hasChosenId: boolean;
+}
+
+interface SearchResult {
+  readonly predecessors: readonly AgentInstance[];
+  /** Of the new registration's ID. Also true if the agent does not say. */
+  readonly mayBeInMaintenance: boolean;
 }
 
 type Checks = Record<string, { readonly Notes: string; readonly ServiceID: string }>;
 type Services = Record<string, { readonly Service: string; readonly Address: string; readonly Port?: number }>;
 
-/** A successor in the same thread calls `stop`. */
-export async function createOwner(stop: () => Promise<unknown>): Promise<Owner> {
-  const socket = await bindLoopbackPort(0);
-  const loopbackPort = socket?.address().port;
-  const network = networkId();
-  const marker = `proconsul(${[processTag, serial++, loopbackPort, network]})`;
-  stoppers.set(marker, stop);
-  return { marker, network, loopbackPort, release: () => void (stoppers.delete(marker) && socket?.close()) };
+/** The tables of `sameName` would not fit into the portable client. */
+const equalsIgnoringCase = (left: string, right: string): boolean => left.toLowerCase() === right.toLowerCase();
+
+export async function createIdentity(
+  platform: Platform | undefined,
+  stop: () => Promise<unknown>,
+): Promise<RegistrationIdentity> {
+  const bound = await platform?.bindLoopbackPort(0);
+  const loopbackPort = bound?.port;
+  const network = platform?.networkId();
+  const uid = `proconsul(${[processTag, serial++, loopbackPort, network]})`;
+  const identity = {
+    uid,
+    network,
+    loopbackPort,
+    platform,
+    stop,
+    release: () => void (registrations.delete(uid) && bound?.close()),
+  };
+  registrations.set(uid, identity);
+  return identity;
 }
 
 /** An instance with an address may have moved to any agent of the client. */
 export async function findPredecessors(
   transport: Transport,
-  home: string,
+  currentAgent: string,
   own: Definition,
-  owner: Owner,
-): Promise<AgentInstance[]> {
-  const others = own.address ? transport.addresses.filter((agent) => agent !== home) : [];
-  const found = await Promise.all([
-    findAt(transport, home, own, owner, {}).catch((error: ConsulError) => {
+  identity: RegistrationIdentity,
+): Promise<SearchResult> {
+  const others = own.address ? transport.addresses.filter((agent) => agent !== currentAgent) : [];
+  const unknown: SearchResult = { predecessors: [], mayBeInMaintenance: true };
+  const results = await Promise.all([
+    findAt(transport, currentAgent, own, identity, false).catch((error: ConsulError) => {
       if (error.code !== "refused") throw error;
       // A proxy may allow only the registration itself.
       transport.report(error);
-      return [];
+      return unknown;
     }),
-    ...others.map((agent) => findAt(transport, agent, own, owner, { timeout: otherAgentTimeout }).catch(() => [])),
+    ...others.map((agent) => findAt(transport, agent, own, identity, true).catch(() => unknown)),
   ]);
-  // At another agent, another machine may have the same address, such as 127.0.0.1.
-  return found.flat().filter(({ agent, marker }) => agent === home || (owner.network && marker.endsWith(`,${owner.network})`)));
+  return { ...results[0], predecessors: results.flatMap(({ predecessors }) => predecessors) };
 }
 
-async function findAt(transport: Transport, agent: string, own: Definition, owner: Owner, options: RequestOptions) {
+async function findAt(
+  transport: Transport,
+  agent: string,
+  own: Definition,
+  identity: RegistrationIdentity,
+  isOtherAgent: boolean,
+): Promise<SearchResult> {
+  const options = isOtherAgent ? { timeout: otherAgentTimeout } : {};
   const read = async <Body>(path: string) => (await transport.sendTo<Body>(agent, `/v1/agent/${path}`, options)).body;
-  const found: AgentInstance[] = [];
+  const checks = await read<Checks>("checks");
+  const predecessors: AgentInstance[] = [];
   let services: Services | undefined;
-  for (const { Notes, ServiceID: id } of Object.values(await read<Checks>("checks"))) {
-    const [marker, tag, loopbackPort, network] = markerPattern.exec(Notes) ?? [];
-    if (!marker || marker === owner.marker) continue;
+  for (const { Notes, ServiceID: id } of Object.values(checks)) {
+    const [uid, tag, loopbackPort, network] = uidPattern.exec(Notes) ?? [];
+    const isSameNetwork = network && network === identity.network;
+    // At another agent, another machine may have the same address, such as 127.0.0.1.
+    if (!uid || uid === identity.uid || (isOtherAgent && !isSameNetwork)) continue;
     services ??= await read<Services>("services");
-    const { Service, Address, Port } = services[id] ?? {};
+    const { Service = "", Address, Port } = services[id] ?? {};
     const hasChosenId = !id.endsWith(`-${tag}`);
-    const hasName = Service === own.name;
+    const hasName = equalsIgnoringCase(Service, own.name);
     const isEqual = hasName && Address === (own.address ?? "") && (Port ?? 0) === (own.port ?? 0);
     const hasPort = Boolean(Port) && Port === own.port;
     // The loopback port of another network looks free. There, only the address shows a restart.
-    const isCandidate = network && network === owner.network ? hasPort || (hasName && !hasChosenId) : hasPort && isEqual;
-    const port = Number(loopbackPort);
-    const isReplaced = stoppers.has(marker)
-      ? id === own.id || (isEqual && tag !== processTag)
-      : isCandidate && port > 0 && (port === owner.loopbackPort || (await isLoopbackPortFree(port)));
-    if (isReplaced) found.push({ agent, id, marker, hasChosenId });
+    const isCandidate = isSameNetwork ? hasPort || (hasName && !hasChosenId) : hasPort && isEqual;
+    const running = registrations.get(uid);
+    // Default IDs also have the tag, in which the copies of this module differ.
+    const isSameId = hasChosenId || own.hasChosenId ? equalsIgnoringCase(id, own.id) : isEqual;
+    const isReloaded = tag !== processTag && identity.platform && running?.platform?.moduleUrl === identity.platform.moduleUrl;
+    const isReplaced = running
+      ? isSameId || (isEqual && isReloaded)
+      : isCandidate && (await hasEnded(Number(loopbackPort), identity));
+    if (isReplaced) predecessors.push({ agent, id, uid, hasChosenId });
   }
-  return found;
+  return { predecessors, mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${own.id}`)) };
 }
 
-/** Also true if the agent does not say. */
-export function mayBeInMaintenance(transport: Transport, agent: string, id: string): Promise<boolean> {
-  return transport
-    .sendTo<Checks>(agent, "/v1/agent/checks", {})
-    .then(({ body }) => `_service_maintenance:${id}` in body)
-    .catch(() => true);
+/** Whether the process that had bound this loopback port has ended. */
+async function hasEnded(port: number, { loopbackPort, platform }: RegistrationIdentity): Promise<boolean> {
+  if (!port) return false;
+  const bound = await platform?.bindLoopbackPort(port);
+  bound?.close();
+  return bound !== undefined || port === loopbackPort;
+}
+
+/** Our agent has one check for all spellings of an ID. Consul's has one for each. */
+function findCheck(checks: Checks, id: string): Checks[string] | undefined {
+  return checks[id] ?? Object.entries(checks).find(([key]) => equalsIgnoringCase(key, id))?.[1];
 }
 
 /** Ends the heartbeats of a predecessor in this thread, which would bring its instance back. */
-export async function stopPredecessor({ marker }: AgentInstance): Promise<void> {
-  await stoppers.get(marker)?.();
+export async function stopPredecessor({ uid }: AgentInstance): Promise<void> {
+  await registrations.get(uid)?.stop();
 }
 
-/** Leaves the instance if a successor has taken over its ID. */
-export async function removeInstance(transport: Transport, { agent, id, marker, hasChosenId }: AgentInstance): Promise<void> {
-  const checks = hasChosenId ? (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {})).body : {};
-  if (checks[`service:${id}`]?.Notes.endsWith(marker) === false) return;
-  await transport.sendTo(agent, pathTo("/v1/agent/service/deregister/", id), { method: "PUT" }).catch((error: ConsulError) => {
-    if (error.status !== 404) throw error;
-  });
+/**
+ * Leaves the instance if a successor has taken over its ID. An agent has no conditional removal, so
+ * a lock keeps the successor from registering between the read and the removal.
+ */
+export async function removeInstance(
+  transport: Transport,
+  platform: Platform | undefined,
+  { agent, id, uid, hasChosenId }: AgentInstance,
+): Promise<void> {
+  const lock = hasChosenId ? await platform?.lockInstanceId(id) : undefined;
+  try {
+    const checks = hasChosenId ? (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {})).body : {};
+    if (findCheck(checks, `service:${id}`)?.Notes.endsWith(uid) === false) return;
+    await transport.sendTo(agent, pathTo("/v1/agent/service/deregister/", id), { method: "PUT" }).catch((error: ConsulError) => {
+      if (error.status !== 404) throw error;
+    });
+  } finally {
+    lock?.close();
+  }
 }

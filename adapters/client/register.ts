@@ -2,12 +2,12 @@
 import { runDetached } from "./context.ts";
 import { isError } from "../../core/types/errors.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
+import type { Platform } from "./platform.ts";
 import {
-  createOwner,
+  createIdentity,
   findPredecessors,
   type AgentInstance,
-  mayBeInMaintenance,
-  type Owner,
+  type RegistrationIdentity,
   removeInstance,
   stopPredecessor,
 } from "./predecessors.ts";
@@ -38,7 +38,7 @@ export async function register(
 ): Promise<Registration> {
   const definition = parseRegistration(options);
   const { name, id, ttl, check } = definition;
-  const instance = new RegisteredInstance(transport, definition);
+  const instance = new RegisteredInstance(transport, definition, lifecycle.platform);
   const reporting = new AbortController();
   const { signal } = reporting;
   let leaving: Promise<void> | undefined;
@@ -94,30 +94,37 @@ export async function register(
 class RegisteredInstance {
   readonly #transport: Transport;
   readonly #definition: Definition;
-  #owner: Owner | undefined;
+  readonly #platform: Platform | undefined;
+  #identity: RegistrationIdentity | undefined;
   /** The agent that has the instance. */
-  #home = "";
+  #currentAgent = "";
   #registeredToken: string | undefined;
 
-  constructor(transport: Transport, definition: Definition) {
+  constructor(transport: Transport, definition: Definition, platform: Platform | undefined) {
     this.#transport = transport;
     this.#definition = definition;
+    this.#platform = platform;
   }
 
   /** Registers before it removes predecessors, so that the service is never without an instance. */
   async start(health: Health, onReplaced: () => Promise<void>): Promise<void> {
     const transport = this.#transport;
     const { id, hasChosenId, manualChecks } = this.#definition;
-    const owner = await createOwner(onReplaced);
-    this.#owner = owner;
+    const identity = await createIdentity(this.#platform, onReplaced);
+    this.#identity = identity;
     const predecessors = await this.#atAgent(async (agent) => {
-      const found = await findPredecessors(transport, agent, this.#definition, owner);
-      await this.#announce(agent, health);
-      return found;
+      const { predecessors, mayBeInMaintenance } = await findPredecessors(transport, agent, this.#definition, identity);
+      // Another worker may be removing the predecessor that had this ID.
+      const lock = hasChosenId ? await this.#platform?.lockInstanceId(id) : undefined;
+      // The further checks of a predecessor with this ID would stay for ever. Maintenance mode is a
+      // check, too, and only an operator may end it.
+      await this.#announce(agent, health, hasChosenId && !mayBeInMaintenance).finally(lock?.close);
+      return predecessors;
     });
     const replace = async (predecessor: AgentInstance): Promise<void> => {
       await stopPredecessor(predecessor);
-      if (predecessor.id !== id || predecessor.agent !== this.#home) await removeInstance(transport, predecessor);
+      if (predecessor.id !== id || predecessor.agent !== this.#currentAgent)
+        await removeInstance(transport, this.#platform, predecessor);
     };
     await Promise.all(predecessors.map((each) => replace(each).catch(transport.report)));
     if (!hasChosenId && predecessors.length === 0) return;
@@ -135,11 +142,17 @@ class RegisteredInstance {
 
   async remove(): Promise<void> {
     const { id, hasChosenId } = this.#definition;
-    if (this.#home) await removeInstance(this.#transport, { agent: this.#home, id, hasChosenId, marker: this.#owner!.marker });
+    if (this.#currentAgent)
+      await removeInstance(this.#transport, this.#platform, {
+        agent: this.#currentAgent,
+        id,
+        hasChosenId,
+        uid: this.#identity!.uid,
+      });
   }
 
   release(): void {
-    this.#owner?.release();
+    this.#identity?.release();
   }
 
   #atAgent<Result>(attempt: (agent: string) => Promise<Result>): Promise<Result> {
@@ -147,21 +160,17 @@ class RegisteredInstance {
   }
 
   #update(checkId: string, body: object) {
-    return this.#transport.sendTo(this.#home, pathTo("/v1/agent/check/update/", checkId), { method: "PUT", body });
+    return this.#transport.sendTo(this.#currentAgent, pathTo("/v1/agent/check/update/", checkId), { method: "PUT", body });
   }
 
-  async #announce(agent: string, { Status }: Health): Promise<void> {
-    const body = this.#definition.body(Status, this.#owner!.marker);
-    // The further checks of a predecessor with this ID would stay for ever. Maintenance mode is a
-    // check, too, and only an operator may end it.
-    const { id, hasChosenId } = this.#definition;
-    const replacesChecks = !this.#home && hasChosenId && !(await mayBeInMaintenance(this.#transport, agent, id));
+  async #announce(agent: string, { Status }: Health, replacesChecks = false): Promise<void> {
+    const body = this.#definition.body(Status, this.#identity!.uid);
     const query = { "replace-existing-checks": replacesChecks };
     const { token } = await this.#transport.sendTo(agent, "/v1/agent/service/register", { method: "PUT", body, query });
     this.#registeredToken = token;
     // If the old agent cannot be told, its copy expires.
-    if (this.#home !== agent) this.remove().catch(this.#transport.report);
-    this.#home = agent;
+    if (this.#currentAgent !== agent) this.remove().catch(this.#transport.report);
+    this.#currentAgent = agent;
   }
 }
 

@@ -1,6 +1,7 @@
 /** The graceful shutdown. `close()`, signals, and the closing of a server all run `shutDown`. */
 import type { Parsed } from "../../core/types/rules.ts";
 import { ConsulError } from "./errors.ts";
+import type { Platform } from "./platform.ts";
 import type { ClientOptions } from "./transport.ts";
 import { pause, waitAtMost } from "./waiting.ts";
 
@@ -26,6 +27,7 @@ export interface Lifecycle {
   readonly options: Parsed<ClientOptions>;
   readonly participants: Set<Participant>;
   readonly report: (error: unknown) => void;
+  readonly platform?: Platform | undefined;
   /** The shutdown that is under way. */
   closing?: Promise<void> | undefined;
   /** No lock may be taken. */

@@ -57,7 +57,7 @@ const rows = [
   { files: /^program\/client-(?:shutdown|restart)$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },
   // These start all three runtimes themselves.
-  { files: /^program\/client-(?:network|environment)$/, once: "all", only: "node" },
+  { files: /^program\/client-(?:network|environment|predecessors)$/, once: "all", only: "node" },
   { files: /^program\/(?:memory|memory-limit|hostile-peers|large-lists)$/, once: "long", everywhere: "long" },
   // The turns of the event loop can be measured only on Node.
   { files: /^program\/(?:pipelined|large-pool)$/, once: "all", only: "node" },

@@ -13,7 +13,8 @@ import { waitLimit } from "./wait-limit.ts";
 /** No heartbeat comes within a test, so an instance that was wrongly removed stays away. */
 const source = `import os from "node:os";
 import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
-const { status, hostname, agents, ...options } = JSON.parse(process.env.OPTIONS);
+const { status, hostname, agents, isOldNode, ...options } = JSON.parse(process.env.OPTIONS);
+if (isOldNode) process.getBuiltinModule = undefined;
 if (hostname) os.hostname = () => hostname;
 await createClient({ address: agents, token: process.env.CONSUL_HTTP_TOKEN, timeout: ${waitLimit} }).register({ port: 80, ttl: "1h", check: () => status, ...options });
 console.log("registered");`;
@@ -24,6 +25,7 @@ const crashes: Record<string, readonly [object, object, statuses?: string[]]> = 
   "the default ID": [{}, {}],
   "the same ID and a further check": [{ id: "same", checks: [{ id: "left", ttl: "1h" }] }, { id: "same" }],
   "another ID": [{ id: "old" }, { id: "new" }],
+  "another port, on Node before 20.16": [{ port: 81, isOldNode: true }, { isOldNode: true }],
   "another port": [{ port: 81 }, {}],
   "another host name, as in a container": [{ hostname: "other" }, {}],
   "a check that the program had passed": [

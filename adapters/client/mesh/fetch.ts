@@ -6,6 +6,7 @@ import { registerGrpcResolver } from "../integrations/grpc.ts";
 import { ServiceAgent } from "../integrations/http-agent.ts";
 import { composeDispatcher } from "../integrations/undici.ts";
 import { withEnvironment } from "./environment.ts";
+import { platform } from "./platform.ts";
 import { createSocketSender } from "./sender.ts";
 
 export { ConsulError } from "../errors.ts";
@@ -25,7 +26,7 @@ export interface NodeFetchClient extends FetchClient {
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: FetchClientOptions | string = {}): NodeFetchClient {
-  const { client, context, sender } = createFetchClient(options, createSocketSender, withEnvironment);
+  const { client, context, sender } = createFetchClient(options, createSocketSender, withEnvironment, platform);
   return {
     ...client,
     httpAgent: () => new ServiceAgent(context, sender) as never,

@@ -9,6 +9,7 @@ import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
 import { withEnvironment } from "./environment.ts";
+import { platform } from "./platform.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
@@ -35,6 +36,7 @@ export async function joinMesh(service: string, { consul = {} }: ConsulClientOpt
   const { transport, lifecycle } = createClientParts(
     withEnvironment(parseClientOptions(clientRules, consul)),
     updateSignalListeners,
+    platform,
   );
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;

@@ -11,6 +11,7 @@
  */
 import { type Client, createClientParts } from "../create.ts";
 import { withEnvironment } from "./environment.ts";
+import { platform } from "./platform.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
@@ -21,7 +22,7 @@ export type * from "./types.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */
 export function createClient(options: ClientOptions | string = {}): Client {
-  return createClientParts(withEnvironment(parseClientOptions(clientRules, options)), updateSignalListeners).client;
+  return createClientParts(withEnvironment(parseClientOptions(clientRules, options)), updateSignalListeners, platform).client;
 }
 
 /**

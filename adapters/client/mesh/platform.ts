@@ -1,0 +1,71 @@
+/**
+ * Tells whether the process behind a registration lives. Each registration binds a UDP port on
+ * loopback, which the system frees however the process ends, and keeps while it is busy or paused.
+ * Processes that share a server's port also share their loopback interface. A PID would not do:
+ * containers repeat and hide PIDs, and `bun --watch` keeps its PID.
+ */
+import { createHash } from "node:crypto";
+import dgram from "node:dgram";
+import os from "node:os";
+import { foldCase } from "../../../core/types/names.ts";
+import { isGranted } from "../../node-api/permissions.ts";
+import type { BoundPort, Platform } from "../platform.ts";
+import { pause, waitAtMost } from "../waiting.ts";
+
+const loopback = "127.0.0.1";
+/** The `node:dgram` of a runtime that imitates Node may be a stub that never calls back. */
+const bindWaitMax = 1000;
+const networkIdLength = 12;
+/** The dynamic ports of RFC 6335, which no service may count on. */
+const lockPorts = { first: 49_152, count: 16_384 };
+/** Any program may have the port of a lock, and never free it. */
+const lockAttemptsMax = 100;
+const lockRetryDelay = 20;
+
+export const platform: Platform = {
+  moduleUrl: import.meta.url,
+  bindLoopbackPort: (port) => bind(port).catch(() => undefined),
+  networkId,
+  lockInstanceId,
+};
+
+async function bind(port: number): Promise<BoundPort | undefined> {
+  if (!isGranted({ name: "net", host: loopback })) return undefined;
+  const socket = dgram.createSocket("udp4");
+  const close = () => void socket.close();
+  const binding = new Promise<BoundPort>((resolve, reject) => {
+    const onBound = () => resolve({ port: socket.unref().address().port, close });
+    // Without `exclusive`, the primary of node:cluster would own the port.
+    socket.on("error", reject).bind({ address: loopback, port, exclusive: true }, onBound);
+  });
+  return waitAtMost(binding, bindWaitMax).catch((error: unknown) => {
+    close();
+    throw error;
+  });
+}
+
+async function lockInstanceId(id: string): Promise<BoundPort | undefined> {
+  for (let attempt = 0; attempt < lockAttemptsMax; attempt++) {
+    try {
+      return await bind(lockPorts.first + (hashOf(foldCase(id)).readUInt16BE() % lockPorts.count));
+    } catch (error) {
+      if (Object(error).code !== "EADDRINUSE") break;
+      await pause(lockRetryDelay);
+    }
+  }
+  return undefined;
+}
+
+function networkId(): string {
+  try {
+    if (!["hostname", "networkInterfaces"].every((kind) => isGranted({ name: "sys", kind }))) return "";
+    const addresses = Object.values(os.networkInterfaces()).flatMap((list) => list!.map(({ mac, address }) => mac + address));
+    return hashOf(`${os.hostname()} ${addresses.sort()}`).toString("hex").slice(0, networkIdLength);
+  } catch {
+    return "";
+  }
+}
+
+function hashOf(text: string) {
+  return createHash("sha256").update(text).digest();
+}

@@ -1,0 +1,17 @@
+/** The abilities that only the entries for Node, Bun and Deno give to a registration. */
+
+export interface BoundPort {
+  readonly port: number;
+  close(): void;
+}
+
+export interface Platform {
+  /** Stays the same in a hot reload, and differs between the builds for `import` and `require`. */
+  readonly moduleUrl: string;
+  /** Resolves to undefined if the port is taken, or if the process may not bind one. */
+  bindLoopbackPort(port: number): Promise<BoundPort | undefined>;
+  /** Differs between machines, and between containers with their own network. Empty if unknown. */
+  networkId(): string;
+  /** Excludes the other processes of this network. Resolves to undefined if it cannot. */
+  lockInstanceId(id: string): Promise<BoundPort | undefined>;
+}
