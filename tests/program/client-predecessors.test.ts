@@ -7,7 +7,7 @@ import { after, before, type TestContext } from "node:test";
 import { createClient, type RegistrationOptions } from "../../adapters/client/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, root, runtimeCommand, temporaryFolder } from "../support/program.ts";
-import { startService } from "../support/service-process.ts";
+import { startService, statusesOf } from "../support/service-process.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 
 const commonJs = join(root, "dist/client-mesh.cjs");
@@ -70,18 +70,12 @@ describe("the predecessors of a registration", () => {
     assert.deepEqual(await listIds(), ["first", "second"]);
   });
 
-  it("register() keeps its instance after a predecessor whose ID has other capitals", async (test) => {
+  it("register() keeps the maintenance mode of a predecessor whose ID has other capitals", async (test) => {
     await registerAndCrash(test, { ...common, name: "web", id: "Web" });
-    const paths: string[] = [];
-    await using consul = createClient({
-      ...options(),
-      fetch(url, init) {
-        paths.push(new URL(url).pathname);
-        return fetch(url, init);
-      },
-    });
+    await using consul = createClient(options());
+    await consul.request("/v1/agent/service/maintenance/Web", { method: "PUT", query: { enable: "true" } });
     await consul.register({ ...common, name: "web", id: "web" });
-    assert.deepEqual([await listIds(), paths.filter((path) => path.includes("deregister"))], [["Web"], []]);
+    assert.deepEqual(await statusesOf(options().address, "web"), ["critical", "passing"]);
   });
 
   it("register() replaces a predecessor whose name has other capitals", async (test) => {
