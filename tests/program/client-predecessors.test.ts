@@ -57,9 +57,9 @@ describe("the predecessors of a registration", () => {
         // The removal is held until the second worker has registered, or waits for a port.
         if (url.endsWith("/deregister/second"))
           await new Promise((resume) => {
-            let refusals = 0;
-            // The first refusal only shows that the first worker lives.
-            dgram.createSocket = () => createSocket("udp4").on("error", () => ++refusals > 1 && resume(undefined));
+            let failures = 0;
+            // The first failure only shows that the first worker lives.
+            dgram.createSocket = () => createSocket("udp4").on("error", () => ++failures > 1 && resume(undefined));
             registering = second.register({ ...worker, id: "second" }).then(resume);
           });
         return fetch(url, init);

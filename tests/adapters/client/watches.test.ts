@@ -50,10 +50,10 @@ describe("BlockingQueryCache", () => {
     ["Your IP is issuing too many concurrent connections", 6],
   ] as const)
     itWithCleanup(`BlockingQueryCache holds ${expected} of 10 blocking queries after a 429 with "${text}"`, async (test) => {
-      const refusals = [new Response(text, { status: 429 })];
+      const failures = [new Response(text, { status: 429 })];
       let blocked = 0;
       const read = openCache(test, async (url) =>
-        url.includes("index=") ? new Promise(() => blocked++) : (refusals.pop() ?? respond("state")),
+        url.includes("index=") ? new Promise(() => blocked++) : (failures.pop() ?? respond("state")),
       );
       for (let key = 0; key < 10; key++) await read(`${key}`);
       await waitFor(
