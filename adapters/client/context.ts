@@ -1,6 +1,10 @@
+const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+const resource = hooks && new hooks.AsyncResource("proconsul");
+// Jest would report it as an open handle. It keeps its context.
+resource?.emitDestroy?.();
+
 /**
  * Calls `work` in the async context in which this module was loaded. Work that outlives a call
  * would otherwise add its spans to that call's trace, and keep its context in memory.
  */
-export const runDetached: <Result>(work: () => Result) => Result =
-  globalThis.process?.getBuiltinModule?.("node:async_hooks")?.AsyncLocalStorage.snapshot() ?? ((work) => work());
+export const runDetached = <Result>(work: () => Result): Result => (resource ? resource.runInAsyncScope(work) : work());

@@ -39,7 +39,7 @@ interface SearchResult {
   readonly mayBeInMaintenance: boolean;
 }
 
-type Checks = Record<string, { readonly Notes: string; readonly ServiceID: string }>;
+type Checks = Record<string, { readonly Notes: string; readonly Output: string; readonly ServiceID: string }>;
 type Services = Record<string, { readonly Service: string; readonly Address: string; readonly Port?: number }>;
 
 /** The tables of `sameName` would not fit into the portable client. */
@@ -121,6 +121,25 @@ async function findAt(
     if (isReplaced) predecessors.push({ agent, id, uid, hasChosenId });
   }
   return { predecessors, mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${own.id}`)) };
+}
+
+/** Tells whose instance has an ID. There is no `owner` if that is dead, gone or unknown. */
+export async function findOwnership(
+  transport: Transport,
+  agent: string,
+  id: string,
+  identity: RegistrationIdentity,
+): Promise<{ readonly owner?: "self" | "other"; readonly mayBeInMaintenance?: boolean }> {
+  const checks = (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {}).catch(() => undefined))?.body;
+  const check = checks && findCheck(checks, `service:${id}`);
+  if (!check) return { mayBeInMaintenance: true };
+  const [uid, , loopbackPort, network] = uidPattern.exec(check.Notes) ?? [];
+  if (uid === identity.uid) return { owner: "self" };
+  // Only missing heartbeats show the end of a process in another network.
+  const isSameNetwork = network && network === identity.network;
+  if (check.Output.startsWith("TTL expired") || (isSameNetwork && (await hasEnded(Number(loopbackPort), identity))))
+    return { mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${id}`)) };
+  return { owner: "other" };
 }
 
 /** Whether the process that had bound this loopback port has ended. */

@@ -5,6 +5,7 @@ import { type Definition, parseRegistration, processTag, type RegistrationOption
 import type { Platform } from "./platform.ts";
 import {
   createIdentity,
+  findOwnership,
   findPredecessors,
   type AgentInstance,
   type RegistrationIdentity,
@@ -133,7 +134,23 @@ class RegisteredInstance {
     for (const { id, status = "critical" } of manualChecks) await this.#update(id!, { Status: status }).catch(transport.report);
   }
 
+  /** Another process may have taken over a chosen ID. Its address must not get this one's health. */
   async report(health: Health): Promise<void> {
+    const { id, hasChosenId } = this.#definition;
+    if (!hasChosenId) return this.#heartbeat(health);
+    const lock = await this.#platform?.lockInstanceId(id);
+    try {
+      const { owner, mayBeInMaintenance } = await findOwnership(this.#transport, this.#currentAgent, id, this.#identity!);
+      if (owner === "other") return;
+      if (!owner)
+        await this.#atAgent((agent) => this.#announce(agent, health, !mayBeInMaintenance && agent === this.#currentAgent));
+      await this.#heartbeat(health);
+    } finally {
+      lock?.close();
+    }
+  }
+
+  async #heartbeat(health: Health): Promise<void> {
     // Versions of Consul differ in their answer for an unknown check, so any failure counts.
     const response = await this.#update(`service:${this.#definition.id}`, health).catch(() => undefined);
     // The agent writes to the catalog with the token of the registration, which may expire.

@@ -1,5 +1,5 @@
 /** The token and the certificates for an agent's API, for commands and the JavaScript client. */
-import { splitCertificates } from "../codec/pem.ts";
+import { findBlock, splitCertificates } from "../codec/pem.ts";
 import { parseBool } from "../go/numbers.ts";
 import type { Host } from "../ports/host.ts";
 import type { Tls, TlsOptions } from "../ports/streams.ts";
@@ -67,7 +67,13 @@ async function readPair(
   { certificate, key }: { readonly certificate: string; readonly key: string },
 ): Promise<{ readonly certificatePem: string; readonly keyPem: string }> {
   const { fail } = source;
-  const pair = { certificatePem: await readText(source, certificate, fail), keyPem: await readText(source, key, fail) };
+  const certificateText = await readText(source, certificate, fail);
+  const keyText = await readText(source, key, fail);
+  // One file may hold both, and Deno reads only the first block.
+  const pair = {
+    certificatePem: splitCertificates(certificateText).join("\n") || certificateText,
+    keyPem: findBlock(keyText, ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY"])?.text ?? keyText,
+  };
   let reason: string | undefined = "tls: private key does not match public key";
   try {
     if (source.tls?.isPair(pair) !== false) reason = await source.tls?.validateKeyUsage(pair.certificatePem, [], ["client"]);

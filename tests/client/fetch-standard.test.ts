@@ -1,6 +1,8 @@
 /** `consul.fetch` as the Fetch standard defines it, where a comparison with `fetch` cannot tell. */
 import { createHash } from "node:crypto";
+import { createReadStream, existsSync } from "node:fs";
 import type { RequestListener } from "node:http";
+import { Readable } from "node:stream";
 import { after, before } from "node:test";
 import { deflateRawSync, gzipSync } from "node:zlib";
 // Under the bare name, Bun has a module of its own, without dispatchers.
@@ -176,5 +178,71 @@ describe("consul.fetch and the Fetch standard", () => {
     assert.equal((await reader.read(new Uint8Array(1))).done, true);
     await assert.rejects(site.said("http://coded/x-gzip"), { code: "Z_DATA_ERROR" });
     await assert.rejects(site.said("http://coded/gzip", { method: "POST" }), { code: "unavailable" });
+  });
+
+  it("consul.fetch follows the redirects of a name that is written without percent-encoding", async () => {
+    using site = createSite(agent.url!);
+    for (const [at, name] of ["中文", "space "].entries()) {
+      await site.start(name, `raw${at}`, {}, redirecting);
+      for (const to of ["/a", "http://HOST/a"]) assert.equal(await site.said(`http://${name}/?${to}`, { headers }), "abc");
+    }
+  });
+
+  it("consul.fetch rejects if a stream of Node fails before it is read", async () => {
+    using site = createSite(agent.url!);
+    await site.start("early", "early", {}, echo);
+    await assert.rejects(site.said("http://early/", { method: "POST", body: createReadStream("missing") as never }), /ENOENT/);
+  });
+
+  it("consul.fetch sends the bytes of generators, arrays, views, and streams without an iterator", async () => {
+    using site = createSite(agent.url!);
+    await site.start("bytes", "bytes", {}, echo);
+    const post = (body: unknown) => site.said("http://bytes/", { method: "POST", body: body as never });
+    const { buffer } = new TextEncoder().encode("abcd");
+    const views = [new Uint16Array(buffer, 0, 1), new DataView(buffer, 2)];
+    async function* generate() {
+      yield* views;
+    }
+    for (const body of [views, generate, generate()]) assert.equal(await post(body), "abcd");
+    await assert.rejects(post(Readable.from([[1000]])), /must yield bytes/);
+    const stream = Readable.from(["ab", "cd"]);
+    const body = Object.fromEntries(
+      (["on", "pipe", "pause", "resume"] as const).map((name) => [name, stream[name].bind(stream)]),
+    );
+    assert.equal(await site.said("http://bytes/", { url: "", clone() {}, method: "POST", body } as never), "abcd");
+  });
+
+  it("consul.fetch sends files with their whole content, and with the name that their form gives them", async () => {
+    using site = createSite(agent.url!);
+    await site.start("names", "names", {}, echo);
+    const post = (body: unknown) => site.said("http://names/", { method: "POST", body: body as never });
+    const bun = Reflect.get(globalThis, "Bun");
+    const form = new FormData();
+    form.append("a", bun?.file(import.meta.filename).slice(0, 1) ?? new File(["a"], "private"), "public");
+    assert.match(await post(form), /filename="public"/);
+    assert.match(await post({ getAll() {}, [Symbol.iterator]: () => [["untagged", "a"]].values() }), /name="untagged"/);
+    if (bun && existsSync("/proc/version")) assert.match(await post(bun.file("/proc/version")), /Linux/);
+  });
+
+  it("consul.fetch joins cookies with a semicolon, and returns all of many headers", async () => {
+    using site = createSite(agent.url!);
+    await site.start("many", "many", {}, (request, response) =>
+      response.writeHead(200, { a: Array(1500).fill("a"), last: request.headers.cookie }).end("a"),
+    );
+    const response = await site.consul.fetch("http://many/", {
+      headers: [
+        ["cookie", "a=1"],
+        ["Cookie", "b=2"],
+      ],
+    });
+    assert.equal(response.headers.get("last"), "a=1; b=2");
+  });
+
+  it("a short response of consul.fetch has a BYOB reader if one of the runtime's fetch has", async () => {
+    using site = createSite(agent.url!);
+    const { port } = await site.start("short", "short", {}, (_, response) => response.end("a"));
+    const read = async ({ body }: Response) => `${(await body!.getReader({ mode: "byob" }).read(new Uint8Array(1))).value}`;
+    const expected = await read(await fetch(`http://127.0.0.1:${port}/`)).catch(() => undefined);
+    if (expected) assert.equal(await read(await site.consul.fetch("http://short/")), expected);
   });
 });

@@ -167,17 +167,26 @@ describe("the client under frameworks and development tools", () => {
       watching.output,
     );
     assert.deepEqual(await statusesOf(address, "orders"), ["passing"]);
-    await assertGracefulStop("orders", start([node, "dist/main.js"], { PORT: otherPort }), `127.0.0.1:${otherPort}`);
+    const program = start([node, "dist/main.js"], { PORT: otherPort });
+    await assertGracefulStop("orders", program, `127.0.0.1:${otherPort}`);
+    assert.match(program.output(), /pool after SIGTERM/);
   });
 
   it("the Next.js recipe serves in development, and stops in production without a failed POST", async (test) => {
-    const { start, otherPort } = await openProject(test, "nextjs");
+    const { save, start, port, otherPort } = await openProject(test, "nextjs");
+    save("package.json", '{ "type": "module" }');
     const build = start([tool("next"), "build"]);
     assert.equal((await build.closed)[0], 0, build.output());
-    await untilListed("storefront", 1, start([node, "server.mjs"]));
+    const developing = start([node, "server.mjs"]);
+    await untilListed("storefront", 1, developing);
     await order("storefront");
     const program = start([node, "server.mjs"], { NODE_ENV: "production", PORT: otherPort });
     await assertGracefulStop("storefront", program, `127.0.0.1:${otherPort}`);
+    await once(new WebSocket(`ws://localhost:${port}/_next/hmr`), "open");
+    developing.child.kill("SIGINT");
+    await developing.closed;
+    assert.doesNotMatch(developing.output(), /exceeded shutdownTimeout/);
+    await untilListed("storefront", 0, developing);
   });
 
   it("an instance that instrumentation.js registers is listed once after `next dev` was killed", async (test) => {

@@ -59,6 +59,9 @@ function socketCases(): Case[] {
   const token = { HTTP_ADDR: socket, HTTP_TOKEN: "variable", HTTP_TOKEN_FILE: "token" };
   return [
     [token, /^ok file$/],
+    [{ ...token, PARTITION: "default" }, /^ok file$/],
+    [{ ...token, PARTITION: "team" }, /^invalid CONSUL_PARTITION/],
+    [{ ...token, NAMESPACE: "team" }, /^invalid CONSUL_NAMESPACE/],
     [token, /^ok option$/, { token: "option" }],
     [{ ...token, HTTP_AUTH: "a:b" }, /^ok$/, { address: [`${socket}.missing`, socket] }],
     [{ ...token, HTTP_TOKEN_FILE: "empty" }, /^ok variable$/],
@@ -71,7 +74,7 @@ function socketCases(): Case[] {
 function tlsCases(): Case[] {
   const address = `https://${secure}`;
   const trusting = { HTTP_ADDR: address, CACERT: "cas/below/ca.pem" };
-  const untrusted = /^unavailable .*unknown authority/;
+  const untrusted = /^unavailable .*unknown authority.*Set CONSUL_CACERT/;
   return [
     [{ ...trusting, ...pair }, /^ok certified$/],
     [trusting, /^ok$/],
@@ -81,11 +84,15 @@ function tlsCases(): Case[] {
     [{ HTTP_ADDR: address }, untrusted],
     [{ HTTP_ADDR: address, CAPATH: "cas", TLS_SERVER_NAME: "server.dc1.consul" }, /^ok$/],
     [{ ...trusting, CAPATH: "missing" }, /^ok$/],
-    [{ ...trusting, TLS_SERVER_NAME: "zz" }, /^unavailable .*\bzz\b/],
+    [{ ...trusting, TLS_SERVER_NAME: "zz" }, /^unavailable .*\bzz\b.*Set CONSUL_TLS_SERVER_NAME/],
     [{ ...trusting, HTTP_ADDR: `http://${secure}`, HTTP_SSL: "true" }, /^ok$/],
     [{ HTTP_SSL: "yes" }, /^invalid CONSUL_HTTP_SSL must/],
     [{ ...trusting, CACERT: "empty" }, /^invalid .*Couldn't parse PEM.*CONSUL_CACERT/],
-    [{ ...trusting, ...pair, CLIENT_KEY: "" }, /^invalid both client cert and client key/],
+    [{ ...trusting, ...pair, CLIENT_KEY: "" }, /^invalid both client cert and client key.*CONSUL_CLIENT_KEY/],
+    ...["key-first.pem", "key-last.pem"].map(
+      (file): Case => [{ ...trusting, CLIENT_CERT: file, CLIENT_KEY: file }, /^ok certified$/],
+    ),
+    [{ ...trusting, HTTP_ADDR: "unix://agent.sock", HTTP_SSL: "1" }, /^unavailable .*Set CONSUL_CLIENT_CERT/],
     [{ ...trusting, ...pair, CLIENT_KEY: "server-key.pem" }, /^invalid .*does not match/],
   ];
 }
@@ -102,6 +109,8 @@ describe("the variables of the client", () => {
     write("cas/below/ca.pem", ca);
     write("other-ca.pem", (await testAuthority()).ca);
     write("token", "file\n");
+    write("key-first.pem", `${keys.cli.key}\n${keys.cli.cert}`);
+    write("key-last.pem", `${keys.cli.cert}\n${keys.cli.key}`);
     write("empty", "");
     const server = https.createServer({ ...keys.server, ca, requestCert: true, rejectUnauthorized: false }, echo);
     servers.push(server.listen(0, "127.0.0.1"), http.createServer(echo).listen(`${cwd}/a.sock`));
@@ -161,5 +170,16 @@ describe("the variables of the client", () => {
     const names = "HTTP_TOKEN_FILE HTTP_AUTH HTTP_SSL_VERIFY CACERT CAPATH CLIENT_CERT CLIENT_KEY TLS_SERVER_NAME".split(" ");
     const cases = names.map((name): Case => [{ HTTP_SSL: "1", [name]: "0" }, new RegExp(`^invalid CONSUL_${name} needs`)]);
     return assertCases("node", "client.mjs", [...cases, [{ HTTP_ADDR: socket }, /^invalid .*unix:/]]);
+  });
+
+  it("the client reaches its agent while every thread of the pool is blocked", async () => {
+    await run("mkfifo", ["pipe"], { cwd });
+    const variables = { ...pair, HTTP_ADDR: "unix://agent.sock", HTTP_SSL: "1", HTTP_TOKEN_FILE: "token", CAPATH: "cas" };
+    // The first connection loads modules. Another server name makes a second one.
+    const source = `await clientWith(${JSON.stringify({ ...variables, TLS_SERVER_NAME: "localhost" })}).request("/v1/agent/self");
+      for (let thread = 0; thread < 64; thread++) fs.open("pipe", "r", () => {});
+      console.log(await clientWith(${JSON.stringify(variables)}).request("/v1/agent/self").then(() => "ok", String));
+      fs.openSync("pipe", "w");`;
+    assert.deepEqual(await linesOf("node", "client-mesh.mjs", source), ["ok"]);
   });
 });

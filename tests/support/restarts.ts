@@ -8,15 +8,19 @@ import { createAgent } from "./embedded.ts";
 import { assert, it } from "./harness.ts";
 import { startService, statusesOf } from "./service-process.ts";
 import { root, runtimeCommand, temporaryFolder } from "./system.ts";
-import { waitLimit } from "./wait-limit.ts";
+import { waitFor, waitLimit } from "./wait-limit.ts";
 
-/** No heartbeat comes within a test, so an instance that was wrongly removed stays away. */
+/** By default no heartbeat comes in a test, so an instance that was wrongly removed stays away. */
 const source = `import os from "node:os";
 import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
-const { status, hostname, agents, isOldNode, ...options } = JSON.parse(process.env.OPTIONS);
+const { status, hostname, agents, isOldNode, logsChecks, ...options } = JSON.parse(process.env.OPTIONS);
 if (isOldNode) process.getBuiltinModule = undefined;
 if (hostname) os.hostname = () => hostname;
-await createClient({ address: agents, token: process.env.CONSUL_HTTP_TOKEN, timeout: ${waitLimit} }).register({ port: 80, ttl: "1h", check: () => status, ...options });
+function check() {
+  if (logsChecks) console.log("checked");
+  return status;
+}
+await createClient({ address: agents, token: process.env.CONSUL_HTTP_TOKEN, timeout: ${waitLimit} }).register({ port: 80, ttl: "1h", check, ...options });
 console.log("registered");`;
 
 const manual = { id: "manual", ttl: "1h" };
@@ -54,7 +58,7 @@ export function testRestarts(address: () => string, management?: string): void {
       await program.said("registered");
       return program;
     }
-    return { admin, start, statuses: () => statusesOf(address(), name, management) };
+    return { name, admin, start, statuses: () => statusesOf(address(), name, management) };
   }
 
   for (const [subject, [first, second, expected = ["critical"]]] of Object.entries(crashes))
@@ -99,4 +103,19 @@ export function testRestarts(address: () => string, management?: string): void {
     await start("critical");
     assert.deepEqual(await statuses(), ["critical", "passing", "passing"]);
   });
+
+  for (const [place, options] of Object.entries({ "this machine": {}, "another machine": { hostname: "other", ttl: "3s" } }))
+    it(`a registration reports nothing while a process of ${place} has its ID, and returns after that crashes`, async (test) => {
+      const { name, admin, start, statuses } = await openService(test);
+      const port = async () => (await admin.request<{ Port: number }>(`/v1/agent/service/${name}`)).Port;
+      const first = await start("passing", { id: name, ttl: "600ms", logsChecks: true });
+      const second = await start("critical", { id: name, port: 81, checks: [{ id: `${name}-further`, ttl: "1h" }], ...options });
+      const countChecks = async () => first.output().split("checked").length;
+      const before = await countChecks();
+      await waitFor(countChecks, (count) => count > before + 2);
+      assert.deepEqual([await port(), await statuses()], [81, ["critical", "critical"]]);
+      await second.crash();
+      await waitFor(statuses, (all) => all.join() === "passing");
+      assert.equal(await port(), 80);
+    });
 }

@@ -96,6 +96,17 @@ describe("the client in the tests of its users", () => {
     assert.match(stderr, /5 passed, 5 total/);
   });
 
+  it("Jest finds no open handle after it has loaded the client", async () => {
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, "package.json"), "{}");
+    const entry = JSON.stringify(join(cwd, "node_modules/proconsul/fetch.js"));
+    writeFileSync(join(folder, "load.test.js"), `const client = require(${entry}); test("loads", () => void client);`);
+    const command = [join(tools, "jest/bin/jest.js"), "--detectOpenHandles"];
+    const { code, stdout, stderr } = await run(process.execPath, command, { cwd: folder, env: { TMPDIR: temporaryFolder() } });
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout + stderr, /open handle/);
+  });
+
   for (const [name, setUp] of Object.entries(mocks))
     it(`httpAgent() and consul.fetch get both mocked and real responses beside ${name}, and the process exits`, async () => {
       await using agent = (await startMesh()).agent;

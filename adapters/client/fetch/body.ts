@@ -15,25 +15,79 @@ export interface BlobLike {
 }
 
 const encoder = new TextEncoder();
+const isBun = "Bun" in globalThis;
 
 /**
  * Returns a string, bytes, `URLSearchParams`, a `BlobLike` or a stream of the runtime. As with
  * `fetch`, the caller may change its buffer or its form once this has returned.
  */
-export function normalizeBody(body: unknown): BodyInit {
+export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
+  if (isBun && body instanceof Blob) return normalizeBunFile(body);
+  // Bun shows the name that a file has in a form only to its own encoder.
+  if (isBun && body instanceof FormData) return new Response(body).blob();
   if (typeof body === "string" || isBlobLike(body)) return body as BodyInit;
-  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
+  if (ArrayBuffer.isView(body)) return bytesOf(body).slice();
   const type = typeOf(body);
   const members = Object(body);
   if (type === "ArrayBuffer") return new Uint8Array(members).slice();
   if (type === "URLSearchParams") return new URLSearchParams(`${body}`);
-  if (type === "FormData" && Symbol.iterator in members) return encodeForm(members) as Blob;
+  if (type === "AsyncGeneratorFunction") return toStream(members());
+  if (Array.isArray(body) && body.some(isBlobPart)) return new Blob(body);
+  // Of the classes with `getAll`, only URLSearchParams has a text.
+  const isForm = type === "FormData" || (members.getAll && `${body}` === "[object Object]");
+  if (isForm && Symbol.iterator in members) return encodeForm(members) as Blob;
+  // A stream of Node may fail before it is read. Its iterator then reports the error.
+  if (members.pipe) members.on?.("error", () => {});
   if (members.locked || members.readableDidRead) throw usedBodyError();
   if (members.getReader || Symbol.asyncIterator in members) return toStream(members);
   const text = `${body}`;
   if (!text.startsWith("[object ")) return text;
   const expected = "a string, bytes, a Blob, a standard FormData or a stream. Use JSON.stringify for an object";
   throw new ConsulError("invalid", `options.body must be ${expected}`);
+}
+
+/** A pipe has the size Infinity. A missing file, and one that the kernel generates, have 0. */
+async function normalizeBunFile(file: Blob): Promise<BodyInit> {
+  // Once Bun has told the size of a file, it reads no further than that.
+  const { size } = file.slice();
+  if (size === 0) return new Blob([await new Response(file.stream()).arrayBuffer()], { type: file.type });
+  return file.size === Infinity ? file.stream() : file;
+}
+
+/** The standard joins an array of strings with commas, and Bun without. */
+function isBlobPart(part: unknown): boolean {
+  return (
+    ArrayBuffer.isView(part) || typeOf(part) === "ArrayBuffer" || part instanceof Blob || (isBun && typeof part === "string")
+  );
+}
+
+export function bytesOf(piece: unknown): Uint8Array {
+  if (typeof piece === "string") return encoder.encode(piece);
+  if (ArrayBuffer.isView(piece)) return new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
+  if (typeOf(piece).endsWith("ArrayBuffer")) return new Uint8Array(piece as ArrayBuffer);
+  throw new TypeError(`The stream of a body must yield bytes or strings, not ${typeOf(piece)}`);
+}
+
+/** Adapts a stream of Node that has no iterator, as that of the package form-data. */
+export function fromLegacyStream(body: unknown): ReadableStream | undefined {
+  const source = Object(body);
+  if (!source.pipe || Symbol.asyncIterator in source) return undefined;
+  let isCancelled = false;
+  return new ReadableStream({
+    start(queue) {
+      source.on("error", (error: unknown) => queue.error(error));
+      source.on("end", () => isCancelled || queue.close());
+      source.on("data", (piece: unknown) => {
+        source.pause();
+        if (!isCancelled) queue.enqueue(bytesOf(ArrayBuffer.isView(piece) ? piece : `${piece}`));
+      });
+    },
+    pull: () => void source.resume(),
+    cancel() {
+      isCancelled = true;
+      source.destroy?.();
+    },
+  });
 }
 
 export function usedBodyError(): TypeError {
@@ -55,7 +109,7 @@ function toStream(source: PieceSource): ReadableStream<Uint8Array<ArrayBuffer>> 
   const pull = async (queue: ReadableStreamDefaultController): Promise<void> => {
     const { done, value } = await reader.read();
     if (done) queue.close();
-    else queue.enqueue(typeof value === "string" ? encoder.encode(value) : value);
+    else queue.enqueue(bytesOf(value));
   };
   return new ReadableStream({ pull, cancel: () => reader.cancel() }, { highWaterMark: 0 });
 }

@@ -2,7 +2,7 @@
 import { oneOf, rule } from "../../../core/types/rules.ts";
 import { parseArgument } from "../arguments.ts";
 import { linkedAbortController, waitAtMost } from "../waiting.ts";
-import { normalizeBody, usedBodyError } from "./body.ts";
+import { fromLegacyStream, normalizeBody, usedBodyError } from "./body.ts";
 
 /** The body of a `Request` is kept for a second attempt up to this size. */
 const replayBytesMax = 1024 * 1024;
@@ -39,14 +39,23 @@ export async function toRequestInit(input: string | URL | Request, given?: Reque
   parseArgument(redirectRule, init.redirect, "options.redirect");
   init.method = `${init.method}`.toUpperCase();
   // Bun forgets the Content-Type of a form if its body is read first.
-  if (init.headers) init.headers = new Headers(init.headers);
+  if (init.headers) init.headers = copyHeaders(init.headers);
   if (init.signal) init.signal = nativeSignalOf(init.signal);
   const source = isRequest(options) || (options.body ?? null) !== null ? options : sources[0]!;
   if (isRequest(source)) init.body = await bodyOf(source);
-  else if ((source.body ?? null) !== null) init.body = normalizeBody(source.body);
+  else if ((source.body ?? null) !== null) init.body = await normalizeBody(source.body);
   if ((init.body ?? null) !== null && /^(GET|HEAD)$/.test(init.method))
     throw new TypeError(`A ${init.method} cannot have a body`);
   return init;
+}
+
+/** The `Headers` of Deno would join cookies with a comma. */
+function copyHeaders(given: HeadersInit): Headers {
+  const headers = new Headers(given);
+  if (!headers.has("cookie")) return headers;
+  const cookies = (Array.isArray(given) ? given : Object.entries(given)).filter(([name]) => /^cookie$/i.test(name));
+  if (cookies.length > 1) headers.set("cookie", cookies.map(([, value]) => value).join("; "));
+  return headers;
 }
 
 function isRequest(value: unknown): value is Request {
@@ -64,7 +73,7 @@ async function bodyOf(request: Request): Promise<BodyInit | null> {
   if (request.bodyUsed) throw usedBodyError();
   if (request.body === null || request.method === "GET" || request.method === "HEAD") return null;
   // Firefox and some polyfills lack `body`.
-  const body = normalizeBody(request.body ?? (await request.arrayBuffer()));
+  const body = await normalizeBody(fromLegacyStream(request.body) ?? request.body ?? (await request.arrayBuffer()));
   return body instanceof ReadableStream ? bufferIfShort(body) : body;
 }
 

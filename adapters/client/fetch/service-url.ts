@@ -12,8 +12,10 @@ export function serviceUrlOf(input: string | URL, path?: string): ServiceUrl {
   const [, scheme, name = "", rest] = /^\s*(https?:)[/\\]*([^/\\?#:@]+)([:/\\?#].*)?$/is.exec(`${input}`.trimEnd()) ?? [];
   try {
     const { protocol, host, username, pathname, search, searchParams } = new URL(`${scheme}//service${rest ?? ""}`);
+    // The origin is put into headers, and parsed again.
+    const origin = `${protocol}//${name.replace(/[^!-~]+/g, encodeURIComponent)}`;
     if (host === "service" && !username)
-      return { service: decodeURIComponent(name), protocol, origin: `${protocol}//${name}`, pathname, search, searchParams };
+      return { service: decodeURIComponent(name), protocol, origin, pathname, search, searchParams };
   } catch {
     // The error below does not quote the URL, which may hold a secret.
   }

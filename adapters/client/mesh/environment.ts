@@ -1,5 +1,5 @@
 /** Turns the variables of the command line into options of the client. */
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/api/client-credentials.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { messageOf } from "../../../core/types/errors.ts";
@@ -11,13 +11,15 @@ import { tls } from "../node-http/dial.ts";
 
 /** They are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
 const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];
+const pairVariables = ["CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY"];
 const tlsVariables = [...certificateVariables, "CONSUL_HTTP_SSL_VERIFY"];
 
+/** An asynchronous read waits for the thread pool, which a program may fill for longer than a TTL. */
 const host: SettingSource["host"] = {
-  readFile,
-  readDirectory: readdir,
+  readFile: async (path) => readFileSync(path),
+  readDirectory: async (path) => readdirSync(path),
   async stat(path) {
-    const found = await stat(path);
+    const found = statSync(path);
     return { kind: found.isDirectory() ? "directory" : "file", size: found.size };
   },
 };
@@ -25,6 +27,12 @@ const host: SettingSource["host"] = {
 /** Fills `address`, `token` and `fetch`. Reads the variables now, and their files when needed. */
 export function withEnvironment<Options extends ClientOptions>(options: Options): Options {
   const env = grantedEnvironment();
+  for (const name of options.address ? [] : ["CONSUL_NAMESPACE", "CONSUL_PARTITION"])
+    if (env[name] && env[name].toLowerCase() !== "default")
+      throw new ConsulError(
+        "invalid",
+        `${name} is "${env[name]}", but the client does not support this feature of Consul Enterprise. Unset it`,
+      );
   const values = new Map([...certificateVariables, ...(options.address ? [] : agentVariables)].map((name) => [name, env[name]]));
   const setting = (name: string): string => values.get(name) ?? "";
   const fail = (reason: string): never => {
@@ -32,6 +40,7 @@ export function withEnvironment<Options extends ClientOptions>(options: Options)
   };
   const source: SettingSource = { host, tls, setting, warn: fail, fail };
   const { onError = warnOnConsole } = options;
+  const isInUse = (name: string) => (pairVariables.includes(name) ? pairVariables : [name]).some(setting);
 
   const socketPaths = new Map<string, string>();
   const urlOfSocket = (scheme: string, path: string): string => {
@@ -48,7 +57,7 @@ export function withEnvironment<Options extends ClientOptions>(options: Options)
       socketPaths,
       headers: authorizationOf(source),
       tlsKey: JSON.stringify(tlsVariables.map(setting)),
-      readTls: createReloader(tlsVariables.filter(setting), () => readTlsSettings(source), onError),
+      readTls: createReloader(tlsVariables.filter(isInUse), () => readTlsSettings(source), onError),
     }),
     ...options,
     address: agentUrlsOf(options, options.fetch ? undefined : urlOfSocket),

@@ -4,7 +4,9 @@ import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toBase64, utf8 } from "../../../core/types/bytes.ts";
+import { goErrorText } from "../../node-api/go-errors.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
+import { ConsulError } from "../errors.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { singleton } from "../singleton.ts";
 import { abortable } from "../waiting.ts";
@@ -22,6 +24,16 @@ const requestsMax = 16;
 const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
 /** By agent, in order. The first `requestsMax` run, and `timeout` bounds the wait of the rest. */
 const queues = singleton("queues", new Map<string, Set<() => void>>());
+
+const tlsHints: readonly (readonly [RegExp, string])[] = [
+  [/x509: .*unknown authority/, "Set CONSUL_CACERT to the file of the agent's CA"],
+  [/does not match certificate's altnames/, "Set CONSUL_TLS_SERVER_NAME to a name in the agent's certificate"],
+  [/x509: /, "Check the agent's certificate"],
+  [
+    /remote error: tls: .*(certificate|unknown ca|handshake failure)/,
+    "Set CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY to a certificate that the agent accepts",
+  ],
+];
 
 interface AgentAccess {
   readonly proxies: ProxySelector;
@@ -47,9 +59,16 @@ export function createAgentFetch(access: AgentAccess): (href: string, init: Requ
     try {
       return await (unqueued.test(href) ? send() : enqueue(route.socketPath ?? origin, send, init.signal!));
     } catch (error) {
-      throw error instanceof AttemptError ? error.cause : error;
+      throw withTlsHint(error instanceof AttemptError ? error.cause : error, route);
     }
   };
+}
+
+function withTlsHint(cause: unknown, { socketPath, origin }: Route): unknown {
+  if (cause instanceof ConsulError) return cause;
+  const reason = goErrorText(cause);
+  const hint = tlsHints.find(([pattern]) => pattern.test(reason))?.[1];
+  return hint ? new ConsulError("unavailable", `TLS with ${socketPath ?? origin} failed (${reason}). ${hint}`, { cause }) : cause;
 }
 
 async function enqueue(agent: string, send: () => Promise<Response>, signal: AbortSignal): Promise<Response> {
@@ -96,9 +115,9 @@ function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTl
     socketPath,
     origin,
     authority: url.host,
+    // It asks for no compression, because zlib waits for the thread pool, which may be busy.
     headers: {
       ...headers,
-      "accept-encoding": "gzip",
       ...(credentials && { "proxy-authorization": `Basic ${toBase64(utf8(credentials))}` }),
     },
     protocol: "http/1.1",

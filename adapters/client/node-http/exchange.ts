@@ -1,8 +1,7 @@
 /** One request and its response, in either version of HTTP. */
-import { Buffer } from "node:buffer";
 import type { Writable } from "node:stream";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { isBlobLike, readerOf } from "../fetch/body.ts";
+import { bytesOf, isBlobLike, readerOf } from "../fetch/body.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { delayMax } from "../waiting.ts";
 import type { EncodedRequest } from "./request.ts";
@@ -86,7 +85,7 @@ async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onP
   const mismatch = () => new TypeError(`The body does not have the Content-Length of ${declared} bytes`);
   let length = 0;
   for (let item = await reader.read(); !item.done; item = await reader.read()) {
-    const bytes = item.value instanceof Uint8Array ? item.value : Buffer.from(item.value);
+    const bytes = bytesOf(item.value);
     length += bytes.length;
     // The server would take the surplus for another request.
     if (declared !== undefined && !(length <= Number(declared))) throw mismatch();

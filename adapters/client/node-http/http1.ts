@@ -58,6 +58,8 @@ export class Http1Connection implements Connection {
       this.close();
       throw error;
     }
+    // Node would drop the headers beyond a count. `headerBytesMax` bounds them.
+    outgoing.maxHeadersCount = 0;
     this.socket.ref();
     // msw and nock replace the agent and the socket, and would never release this connection.
     outgoing.on("socket", (used) => used !== this.socket && outgoing.on("close", () => this.close()));

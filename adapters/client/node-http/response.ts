@@ -56,6 +56,8 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
       .on("close", resolve),
   ).then(() => {
     if (!body.readableEnded || head.abortReason) throw truncationError(head);
+    // Deno makes a byte stream of a Blob, but not of bytes.
+    if ("Deno" in globalThis) return createResponse(head, headers, new Blob(pieces));
     return createResponse(head, headers, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces));
   });
 }
