@@ -134,7 +134,7 @@ class RegisteredInstance {
     for (const { id, status = "critical" } of manualChecks) await this.#update(id!, { Status: status }).catch(transport.report);
   }
 
-  /** Another process may have taken over a chosen ID. Its address must not get this one's health. */
+  /** Another process may have taken over a chosen ID. It must not get this one's health. */
   async report(health: Health): Promise<void> {
     const { id, hasChosenId } = this.#definition;
     if (!hasChosenId) return this.#heartbeat(health);

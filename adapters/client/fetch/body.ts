@@ -49,9 +49,10 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
 /** A pipe has the size Infinity. A missing file, and one that the kernel generates, have 0. */
 async function normalizeBunFile(file: Blob): Promise<BodyInit> {
   // Once Bun has told the size of a file, it reads no further than that.
-  const { size } = file.slice();
-  if (size === 0) return new Blob([await new Response(file.stream()).arrayBuffer()], { type: file.type });
-  return file.size === Infinity ? file.stream() : file;
+  if (file.slice().size > 0) return file.size === Infinity ? file.stream() : file;
+  const pieces: BlobPart[] = [];
+  for await (const piece of toStream(file.stream())) pieces.push(piece);
+  return new Blob(pieces, { type: file.type });
 }
 
 /** The standard joins an array of strings with commas, and Bun without. */

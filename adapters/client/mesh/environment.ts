@@ -14,7 +14,7 @@ const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_H
 const pairVariables = ["CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY"];
 const tlsVariables = [...certificateVariables, "CONSUL_HTTP_SSL_VERIFY"];
 
-/** An asynchronous read waits for the thread pool, which a program may fill for longer than a TTL. */
+/** An asynchronous read waits for the thread pool, which may be busy for longer than a TTL. */
 const host: SettingSource["host"] = {
   readFile: async (path) => readFileSync(path),
   readDirectory: async (path) => readdirSync(path),
