@@ -6,6 +6,7 @@ import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { after, before, type TestContext } from "node:test";
+import undici from "undici";
 import { createClient, type FetchClient } from "../../adapters/client/mesh/fetch.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
@@ -182,7 +183,7 @@ describe("the client under frameworks and development tools", () => {
     await order("storefront");
     const program = start([node, "server.mjs"], { NODE_ENV: "production", PORT: otherPort });
     await assertGracefulStop("storefront", program, `127.0.0.1:${otherPort}`);
-    await once(new WebSocket(`ws://localhost:${port}/_next/hmr`), "open");
+    await once(new undici.WebSocket(`ws://localhost:${port}/_next/hmr`), "open");
     developing.child.kill("SIGINT");
     await developing.closed;
     assert.doesNotMatch(developing.output(), /exceeded shutdownTimeout/);
