@@ -227,6 +227,7 @@ const differences: Record<string, [typeof handle, (send: Send) => Promise<unknow
   methods: [sendStatus(200), (send) => read(send({ method: "trace" })), "", "TypeError"],
   statuses: [sendStatus(407), async (send) => (await send()).status, 407, "TypeError"],
   "objects as bodies": [sendStatus(200), (send) => read(send({ method: "POST", body: {} })), "ConsulError", ""],
+  "further bodies": [echoHeader("content-length"), (send) => read(send({ method: "POST", body: [Uint8Array.of(100)] })), "1", "3"],
   "options without effect": [echoHeader("pragma"), (send) => read(send({ cache: "no-store" })), "undefined", "no-cache"],
   "streams and redirects": [sendStatus(302, { location: "/a" }), (send) => read(send({ method: "POST", body: bodies.stream(""), duplex: "half" })), "undefined", "TypeError"],
   "other hosts": [sendStatus(302, { location: `//127.0.0.1:${other.port}/a` }), (send) => read(send({ headers: { "x-consul-token": "a" } })), "undefined", "a"],
