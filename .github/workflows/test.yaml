@@ -34,12 +34,25 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version-file: .node-version
       # This downloads the release of Bun or Deno that scripts/toolchain pins.
       - name: Run the default tests
         run: npm test
         env:
           CONSUL_RUNTIME: ${{ matrix.runtime }}
+
+  oldest:
+    name: the oldest supported Node
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: "20.12"
+      - run: npm test
 
   all:
     name: all tests on Debian
@@ -47,7 +60,7 @@ jobs:
     timeout-minutes: 60
     # The tests take Consul from Debian's packages, and create namespaces and mounts as root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
       - uses: actions/checkout@v5
@@ -73,5 +86,5 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version-file: .node-version
       - run: npm audit
