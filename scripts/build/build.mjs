@@ -9,16 +9,22 @@ import { filesBelow, root } from "../setup/process.mjs";
 process.chdir(root);
 const outdir = resolve("dist.new");
 
-/** An agent loads about 150 chunks, and few of them need a `require` of their own. */
-function defineRequireIfUsed(file) {
-  const code = readFileSync(file, "utf8");
-  if (/\brequire\b/.test(code)) writeFileSync(file, `${common.banner.js}\n${code}`);
-}
+/** The maps name the files and lines of the sources, whose text would double the package. */
+const sourceMaps = { sourcemap: true, sourcesContent: false };
 
-/** Spares Bun the time and memory to transpile a file again. Bun then reads the file as Latin-1. */
-function markAsBuilt(file) {
+function addBanner(file) {
   const code = readFileSync(file);
-  if (isAscii(code)) writeFileSync(file, `// @bun\n${code}`);
+  const lines = [
+    // This spares Bun the time and memory to transpile a file again. Bun then reads it as Latin-1.
+    ...(isAscii(code) ? ["// @bun"] : []),
+    // An agent loads about 150 chunks, and few of them need a `require` of their own.
+    ...(/\brequire\b/.test(code) ? [common.banner.js] : []),
+  ];
+  writeFileSync(file, [...lines, code].join("\n"));
+  const map = JSON.parse(readFileSync(`${file}.map`, "utf8"));
+  // Bun reads no map without this list.
+  const sourcesContent = map.sources.map(() => null);
+  writeFileSync(`${file}.map`, JSON.stringify({ ...map, sourcesContent, mappings: ";".repeat(lines.length) + map.mappings }));
 }
 
 const entryPoints = {};
@@ -44,6 +50,7 @@ const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
 await build({
   ...common,
+  ...sourceMaps,
   entryPoints: {
     web,
     edge,
@@ -55,7 +62,7 @@ await build({
   banner: {},
   minify: true,
 });
-const portable = { ...common, outdir, platform: "neutral", splitting: false, banner: {} };
+const portable = { ...common, ...sourceMaps, outdir, platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
 await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
@@ -63,6 +70,7 @@ const define = { "globalThis.process.getBuiltinModule": "undefined" };
 await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define });
 const { metafile } = await build({
   ...common,
+  ...sourceMaps,
   metafile: true,
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
@@ -74,10 +82,7 @@ const { metafile } = await build({
   // Node prints the whole line that threw an uncaught error, above its message.
   lineLimit: 200,
 });
-for (const file of Object.keys(metafile.outputs).map((path) => resolve(path))) {
-  defineRequireIfUsed(file);
-  markAsBuilt(file);
-}
+for (const file of Object.keys(metafile.outputs)) if (file.endsWith(".mjs")) addBanner(file);
 // Jest, and Node before 20.19, cannot `require` an ES module. Jest also refuses `import()`.
 const commonJs = {
   format: "cjs",

@@ -12,6 +12,8 @@ export function buildWithBun({ target, scratch, output }) {
   const args = [
     ...["build", resolve("dist/consul-bun.mjs"), `--outfile=${output}`],
     ...["--compile", "--bytecode", "--format=esm", "--splitting", "--keep-names", ...noAutoload],
+    // Stack traces then name the places in dist/, which scripts/stack-trace can translate.
+    "--sourcemap",
   ];
   if (target !== ownTarget) args.push(`--target=bun-${target}`, `--compile-executable-path=${fetchBun(target, scratch)}`);
   run(process.execPath, args, { cwd: scratch });

@@ -11,12 +11,12 @@ import type { ErrorReporter } from "./guard.ts";
 
 /** `names` has the name of each plugin by its file. It is read at each error. */
 export function catchUncaught(names: ReadonlyMap<string, string>, report: ErrorReporter): void {
-  const ourFolder = dirname(stackFilesOf(new Error("here"))[0] ?? "");
+  const thisFile = stackFilesOf(new Error("here"))[0] ?? "";
   const caught = (error: unknown): void => {
     const files = stackFilesOf(error);
     const name = files.map((file) => names.get(file)).find(Boolean);
     // An AgentError is an expected answer to a call, which a plugin may have forgotten to await.
-    if (name === undefined && files[0] !== undefined && dirname(files[0]) === ourFolder && !(error instanceof AgentError)) {
+    if (name === undefined && files[0] !== undefined && isAgentFile(files[0], thisFile) && !(error instanceof AgentError)) {
       process.stderr.write(`${(error as Error).stack}\n`);
       process.exit(1);
     }
@@ -24,6 +24,13 @@ export function catchUncaught(names: ReadonlyMap<string, string>, report: ErrorR
   };
   process.on("uncaughtException", caught);
   process.on("unhandledRejection", caught);
+}
+
+/** A stack names the chunks, which share a folder, or with source maps the sources. */
+function isAgentFile(file: string, thisFile: string): boolean {
+  if (!thisFile.endsWith(".ts")) return dirname(file) === dirname(thisFile);
+  const root = thisFile.slice(0, thisFile.lastIndexOf("adapters"));
+  return file.startsWith(root) && /^(?:core|adapters|plugins|node_modules)[\\/]/.test(file.slice(root.length));
 }
 
 /** The files in the stack, innermost first, without the runtime's own. */
