@@ -23,8 +23,7 @@ const isBun = "Bun" in globalThis;
  */
 export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
   if (isBun && body instanceof Blob) return normalizeBunFile(body);
-  // Bun shows the name that a file has in a form only to its own encoder.
-  if (isBun && body instanceof FormData) return new Response(body).blob();
+  if (isBun && body instanceof FormData && needsBunEncoder(body)) return new Response(body).blob();
   if (typeof body === "string" || isBlobLike(body)) return body as BodyInit;
   if (ArrayBuffer.isView(body)) return bytesOf(body).slice();
   const type = typeOf(body);
@@ -44,6 +43,17 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
   if (!text.startsWith("[object ")) return text;
   const expected = "a string, bytes, a Blob, a standard FormData or a stream. Use JSON.stringify for an object";
   throw new ConsulError("invalid", `options.body must be ${expected}`);
+}
+
+/**
+ * Bun's encoder reads all files into memory. But before Bun 1.5, only it sees the name that a file
+ * has in a form. And ours needs the size of each file in advance.
+ */
+function needsBunEncoder(form: FormData): boolean {
+  const probe = new FormData();
+  probe.set("file", new File([], "own"), "given");
+  const hasUnknownSize = (value: FormDataEntryValue) => value instanceof Blob && [0, Infinity].includes(value.slice().size);
+  return (probe.get("file") as File).name !== "given" || [...form.values()].some(hasUnknownSize);
 }
 
 /** A pipe has the size Infinity. A missing file, and one that the kernel generates, have 0. */
