@@ -14,9 +14,10 @@ const timeoutMillisOf = (millis) => 3 * millis + 5000;
 /** Covers the start of a process, and the hooks of its file. */
 const startMillisMax = 15_000;
 
-const outdir = resolve(".build", "tests");
+/** Stryker loads this module before it enters its copy, so a path must be resolved late. */
+const outputPath = (name = "") => resolve(".build", "tests", name);
 const totalMillis = (tests) => tests.reduce((sum, { millis }) => sum + millis, 0);
-const logPathOf = (file) => join(outdir, `${file}.jsonl`);
+const logPathOf = (file) => outputPath(`${file}.jsonl`);
 const readLog = (file) =>
   readFileSync(logPathOf(file), "utf8")
     .split("\n")
@@ -28,18 +29,18 @@ async function runFile(file, { flags = [], env }) {
   const job = await commandOf({
     runtime: "node",
     runner: "node",
-    env: { TEST_TIER: process.env.TEST_TIER ?? "default", NODE_COMPILE_CACHE: join(outdir, "cache"), ...env },
+    env: { TEST_TIER: process.env.TEST_TIER ?? "default", NODE_COMPILE_CACHE: outputPath("cache"), ...env },
   });
   const hooks = pathToFileURL(join(import.meta.dirname, "hooks.mjs"));
   const ownFlags = ["--single-threaded-gc", "--import", hooks.href, `--test-reporter=${hooks.href}`];
-  return runJob({ command: [process.execPath, ...ownFlags, ...flags, join(outdir, `${file}.test.mjs`)], env: job.env });
+  return runJob({ command: [process.execPath, ...ownFlags, ...flags, outputPath(`${file}.test.mjs`)], env: job.env });
 }
 
 /** Runs some tests of one file, with a mutant or without. */
 function runTests(tests, mutantId = "") {
   const [{ file, name }] = tests;
   const timeouts = readLog(file).filter((entry) => "millis" in entry);
-  const timeoutsPath = join(outdir, `timeouts-${process.pid}.json`);
+  const timeoutsPath = outputPath(`timeouts-${process.pid}.json`);
   writeFileSync(
     timeoutsPath,
     JSON.stringify(
@@ -61,10 +62,10 @@ async function build(files) {
   const [{ bundleTests, needsProgram }, { prepareProgram }] = await Promise.all(
     ["testing/bundle.mjs", "setup/program.mjs"].map(load),
   );
-  mkdirSync(outdir, { recursive: true });
+  mkdirSync(outputPath(), { recursive: true });
   const bundles = await bundleTests(
     files.map((name) => ({ name, tests: [name] })),
-    outdir,
+    outputPath(),
   );
   if ([...bundles.values()].some(({ imports }) => needsProgram(imports))) await prepareProgram("node");
 }
