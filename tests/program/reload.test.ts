@@ -2,7 +2,8 @@
  * How reloads and restarts treat services and checks, both those from files and those that were
  * registered through the API.
  */
-import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -104,9 +105,16 @@ describe("reload and restart with services from config files and from the API", 
   it("a TTL check registered through the API is critical after a restart unless it has an unexpired update", async () => {
     await agent.request("PUT", "/v1/agent/check/register", '{"Name":"silent","TTL":"1h","Status":"passing"}');
     assert.equal((await checks())["silent"]?.Status, "passing");
+    await agent.request("PUT", "/v1/agent/check/register", '{"Name":"expired","TTL":"1h"}');
+    await agent.request("PUT", "/v1/agent/check/pass/expired");
     await agent.stop();
+    // The update becomes an hour older, as if the agent had been down for that long.
+    const path = join(folder, "data/checks/state", createHash("md5").update("expired").digest("hex"));
+    const state = JSON.parse(readFileSync(path, "utf8"));
+    assert.equal(state.Status, "passing");
+    writeFileSync(path, JSON.stringify({ ...state, Expires: state.Expires - 3600 }));
     agent = await RunningAgent.start({ args, ports: agent.ports });
-    assert.equal((await checks())["silent"]?.Status, "critical");
+    for (const id of ["silent", "expired"]) assert.equal((await checks())[id]?.Status, "critical", id);
     // The result that a client has reported for the TTL check stays valid until its TTL ends.
     assert.equal((await checks())["service:api"]?.Status, "passing");
   });

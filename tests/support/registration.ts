@@ -1,6 +1,6 @@
 /** Registrations for the catalog. A test names only the fields that matter to it. */
 import { registerNode } from "../simulator/group/workload.ts";
-import type { RegisterCommand } from "../../core/catalog/model/commands.ts";
+import type { NewSession, RegisterCommand } from "../../core/catalog/model/commands.ts";
 import type { CheckFields, ServiceFields } from "../../core/catalog/model/records.ts";
 
 /** Registers a node, with `service` and `checks` if they are given. */
@@ -30,4 +30,11 @@ export function serviceFields(id: string, more: Partial<ServiceFields> = {}): Se
 /** A passing check of the node, whose name is its ID. */
 export function checkFields(checkId: string, more: Partial<CheckFields> = {}): CheckFields {
   return { checkId, name: checkId, status: "passing", notes: "", output: "", serviceId: "", type: "", definition: {}, ...more };
+}
+
+/** A session on the node "n1" without checks, whose ID ends with `number`. */
+export function sessionFields(number: number, more: Partial<NewSession> = {}): NewSession {
+  const id = `5e551011-0000-0000-0000-${String(number).padStart(12, "0")}`;
+  const noChecks = { nodeChecks: [], serviceChecks: undefined, checks: undefined };
+  return { id, name: "", node: "n1", lockDelay: 0, behavior: "release", ttl: "", ...noChecks, ...more };
 }

@@ -3,6 +3,7 @@ import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
+import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -65,4 +66,18 @@ describe("CoordinateSender", () => {
     await clock.advance(120_000);
     assert.equal(sent.length, before);
   });
+
+  for (const [code, lines] of [
+    ["permission-denied", ["warn Coordinate update blocked by ACLs"]],
+    ["closed", []],
+  ] as const)
+    it(`CoordinateSender that stops during an update sets no timer, and logs ${code} ${lines.length} times`, async () => {
+      const { clock, log, subject } = sender(1, () => {
+        subject.stop();
+        return Promise.reject(new AgentError(code, { message: code }));
+      });
+      subject.start();
+      await clock.advance(30_000);
+      assert.deepEqual([log, clock.pending], [lines, 0]);
+    });
 });

@@ -1,0 +1,265 @@
+/** The services and checks that an agent has after a restart or a reload, and their files. */
+import { GroupCommit } from "../../../../core/agent/local/group-commit.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import {
+  type Agent,
+  agentWithWeb,
+  createDisk,
+  hour,
+  isSettled,
+  loggerInto,
+  restart,
+  service,
+  startAgent,
+  ttlCheck,
+} from "./fixture.ts";
+
+const withAcls = { acl: { isEnabled: true } as AgentConfig["acl"] };
+const script = ttlCheck("s", { ttl: 0, args: ["true"], interval: hour });
+const full = () => Promise.reject(new Error("no space"));
+
+describe("a restart", () => {
+  for (const [status, downtime, expected] of [
+    ["passing", hour - 1, ["passing", "said"]],
+    ["warning", 0, ["warning", "said"]],
+    ["critical", 0, ["critical", "said"]],
+    ["passing", hour, ["critical", ""]],
+  ] as const)
+    it(`a ${status} check with a TTL of an hour is ${expected[0]} after a downtime of ${downtime} ms`, async () => {
+      const agent = await agentWithWeb({ checks: [ttlCheck("c", { status: "passing" })] });
+      await agent.local.updateTtl("c", status, "said");
+      const check = (await restart(agent, {}, downtime)).servers.info?.checks[0];
+      assert.deepEqual([check?.status, check?.output], expected);
+    });
+
+  it("a heartbeat prolongs the persisted state of a TTL check, and a restart does not", async () => {
+    const first = await agentWithWeb();
+    first.clock.skip(hour / 2);
+    await first.local.updateTtl("c", "passing", "fine");
+    const second = await restart(first, {}, hour - 1);
+    assert.equal(second.servers.rows, "web c=passing");
+    assert.equal((await restart(second, {}, 1)).servers.rows, "web c=critical");
+  });
+
+  it("a check that is removed and registered again in one batch inherits no TTL state", async () => {
+    const agent = await agentWithWeb();
+    const { local, disk } = agent;
+    await Promise.all([local.deregisterCheck("c"), local.registerCheck(ttlCheck("c")), local.updateTtl("c", "warning", "")]);
+    assert.deepEqual(await disk.ids(), ["c", "web"]);
+    await Promise.all([local.updateTtl("c", "passing", ""), local.deregisterCheck("c")]);
+    assert.deepEqual(await disk.ids(), ["web"]);
+  });
+
+  it("a restart ignores the TTL state of a check that has left the configuration", async () => {
+    const agent = await startAgent({ checks: [ttlCheck("c")] });
+    await agent.local.updateTtl("c", "passing", "");
+    assert.equal((await restart(agent, { checks: [] })).servers.rows, "");
+  });
+
+  it("a restart restores services, checks and maintenance with their tokens, and writes nothing", async () => {
+    const first = await startAgent();
+    const http = ttlCheck("h", { ttl: 0, http: "http://a", method: "HEAD", interval: hour, timeout: 1500, notes: "n" });
+    await first.local.registerService(service("web", { id: "w1", tags: ["a"], token: "W", meta: { a: "b" }, checks: [http] }));
+    await first.local.setServiceMaintenance("w1", true, "why", "M");
+    await first.local.setNodeMaintenance(true, "", "N");
+    const shown = ({ local, disk, servers }: Agent) => [
+      JSON.parse(JSON.stringify(Object.fromEntries([...local.services, ...local.checks]))),
+      local.checkRuns("h"),
+      disk.changes,
+      servers.writes.length,
+    ];
+    const before = shown(first);
+    const second = await restart(first);
+    assert.deepEqual([shown(second), second.log], [before, []]);
+  });
+
+  it("a persisted script check is skipped while remote scripts are disabled, and keeps its file", async () => {
+    const first = await startAgent({ enableScriptChecks: true });
+    await first.local.registerCheck(script);
+    const second = await restart(first, { enableScriptChecks: false, enableLocalScriptChecks: true });
+    assert.deepEqual([second.servers.rows, await second.disk.ids()], ["", ["s"]]);
+    assert.match(second.log.join(), /Failed to restore check/);
+  });
+
+  it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
+    const disk = createDisk();
+    for (const [at, Service] of ["web", "WEB"].entries())
+      await disk.put(`services/${String(at).repeat(64)}`, utf8(JSON.stringify({ Service: { Service } })));
+    assert.deepEqual([(await startAgent({}, { disk })).servers.rows, (await disk.json()).length], ["web", 1]);
+  });
+
+  it("the files of services, checks and TTL states have the fields that Consul reads", async () => {
+    const { local, disk, clock } = await agentWithWeb({ token: "W", tags: ["a"] });
+    await local.setNodeMaintenance(true, "why");
+    const files = await disk.json();
+    const [{ Service, ...beside }] = await disk.json("services/");
+    assert.deepEqual([Service.ID, beside], ["web", { Token: "W", Source: "remote" }]);
+    const fieldsOf = (id: string) => {
+      const { Check, ChkType, Token, Source } = files.find((file) => file.Check?.CheckID === id);
+      return [Check.Node, Check.ServiceName, Check.ServiceTags ?? [], Check.Type, ChkType, Token, Source];
+    };
+    assert.deepEqual(fieldsOf("c"), ["n1", "web", ["a"], "ttl", { Name: "c", TTL: hour * 1e6 }, "W", "remote"]);
+    assert.deepEqual(fieldsOf("_node_maintenance"), ["n1", "", [], "maintenance", null, "", "local"]);
+    const Expires = (clock.wall() + hour) / 1000;
+    assert.deepEqual(await disk.json("checks/state/"), [{ CheckID: "c", Output: "fine", Status: "passing", Expires }]);
+  });
+
+  for (const [name, content, reason] of [
+    ["checks/", "{}", /has no ID/],
+    ["checks/", "[]", /not a JSON object/],
+    ["checks/state/", '{"CheckID":"c","Status":"fine"}', /invalid Status/],
+    ["checks/copy-", "{}", /unexpected name/],
+  ] as const)
+    it(`an agent starts despite a file ${name}HASH with ${content}, and logs why it is skipped`, async () => {
+      const disk = createDisk();
+      await disk.put(name + "0".repeat(32), utf8(content));
+      assert.match((await startAgent({}, { disk })).log[0] ?? "", reason);
+    });
+});
+
+for (const [event, apply] of Object.entries({
+  restart,
+  reload: (agent: Agent, changed: Partial<AgentConfig>) => agent.reload(changed).then(() => agent),
+}))
+  describe(`the configuration files at a ${event}`, () => {
+    const renamed = { services: [service("db", { id: "web" })] };
+    for (const [name, config, rows, files] of [
+      ["another service", { ...withAcls, services: [service("db")] }, "db web c=passing", ["c", "state of c", "web"]],
+      ["the same service", { ...withAcls, services: [service("web")] }, "web c=passing", ["c", "state of c"]],
+      ["its ID in capitals", { services: [service("WEB")] }, "WEB", []],
+      ["its ID with another name", renamed, "web c=passing", ["c", "state of c"]],
+      ["its ID with another name, under ACLs", { ...withAcls, ...renamed }, "web", []],
+      ["its check", { ...withAcls, checks: [ttlCheck("c", { serviceId: "WEB" })] }, "web c=passing", ["web"]],
+      ["its check's ID for the node, under ACLs", { ...withAcls, checks: [ttlCheck("c")] }, "web c=critical", ["web"]],
+      ["its check's ID in capitals", { checks: [ttlCheck("C")] }, "web C=critical", ["web"]],
+    ] as const)
+      it(`a ${event} leaves "${rows}" if a service came from the API and a file defines ${name}`, async () => {
+        const { servers, disk } = await apply(await agentWithWeb(), config);
+        assert.deepEqual([servers.rows, await disk.ids()], [rows, files]);
+      });
+
+    it(`a ${event} keeps an API check of a file's service, and removes it with that service`, async () => {
+      const first = await startAgent({ ...withAcls, services: [service("web")], checks: [ttlCheck("disk")] });
+      await first.local.registerCheck(ttlCheck("c", { serviceId: "web" }));
+      const second = await apply(first, { checks: [] });
+      assert.equal(second.servers.rows, "web c=critical");
+      const { servers, disk, local } = await apply(second, { services: [] });
+      assert.deepEqual([servers.rows, local.checks.size, await disk.ids()], ["", 0, []]);
+    });
+
+    it(`a ${event} deletes the files of a sidecar whose service has left the configuration`, async () => {
+      const first = await agentWithWeb({ sidecar: service("", { checks: [ttlCheck("p")] }) });
+      const { servers, disk } = await apply(await apply(first, { services: [service("web")] }), { services: [] });
+      assert.deepEqual([servers.rows, await disk.ids()], ["", []]);
+    });
+
+    const noTtl = ttlCheck("c", { ttl: 0 });
+    for (const [part, definition, reason] of [
+      ["services", service("a", { checks: [noTtl] }), 'Failed to validate checks for service "a": '],
+      ["services", service("b", { sidecar: service("", { checks: [noTtl] }) }), 'Failed to validate checks for service "b": '],
+      ["services", service("a", { checks: [script] }), 'Failed to register service "a": Scripts are disabled on this agent;'],
+      ["checks", ttlCheck(""), "Failed to register check '': CheckID missing"],
+      ["checks", noTtl, "Failed to register check 'c': Check is not valid"],
+      ["checks", script, "Failed to register check 's': Scripts are disabled on this agent;"],
+      ["checks", ttlCheck("c", { serviceId: "old" }), `Failed to register check 'c': ServiceID "old" does not exist`],
+    ] as const)
+      it(`a ${event} refuses a file with: ${reason.trim()}`, async () => {
+        const agent = await startAgent({ services: [service("old")] });
+        const message = new RegExp(`^${event === "reload" ? `Failed reloading ${part}: ` : ""}${reason}`);
+        await assert.rejects(apply(agent, { services: [], [part]: [definition] }), { code: "config-invalid", message });
+        assert.equal(agent.servers.rows, "old");
+      });
+  });
+
+describe("a slow or full disk", () => {
+  for (const [status, output, waits] of [
+    ["passing", "fine", false],
+    ["warning", "fine", true],
+    ["passing", "new", true],
+  ] as const)
+    it(`a TTL update from passing and fine to ${status} and ${output} ${waits ? "waits" : "does not wait"} for the disk`, async () => {
+      const { local, disk } = await agentWithWeb();
+      disk.before = () => new Promise(() => {});
+      assert.equal(await isSettled(local.updateTtl("c", status, output)), !waits);
+    });
+
+  it("a TTL update that has failed on disk succeeds when it is repeated after recovery", async () => {
+    const { local, disk, servers } = await agentWithWeb();
+    disk.before = full;
+    await assert.rejects(local.updateTtl("c", "warning", ""), /in effect/);
+    await assert.rejects(local.registerCheck(ttlCheck("c")), /in effect/);
+    assert.equal(servers.rows, "web c=critical");
+    disk.before = () => undefined;
+    await local.updateTtl("c", "warning", "");
+    assert.equal(local.writeFailure, undefined);
+  });
+
+  it("failed writes are retried 32 a second, all at once after recovery, and logged once", async () => {
+    const checks = Array.from({ length: 70 }, (_, at) => ttlCheck(`c${at}`));
+    const { local, disk, clock, log } = await startAgent({ checks });
+    const timers = clock.pending;
+    disk.before = full;
+    await Promise.allSettled(checks.map(({ id }) => local.updateTtl(id, "passing", "")));
+    await clock.advance(2000);
+    assert.equal(disk.changes, 70 + 2 * 32);
+    disk.before = () => undefined;
+    await clock.advance(1000);
+    assert.deepEqual([(await disk.ids()).length, clock.pending], [70, timers]);
+    assert.deepEqual(
+      log.flatMap((line) => line.match(/^.*persist/i) ?? []),
+      ["error Failed to persist", "info Persist"],
+    );
+  });
+
+  it("new registrations are refused while 4,096 changes are unwritten", async () => {
+    const commits = new GroupCommit({
+      persisted: { forgetCheck: full } as never,
+      clock: new VirtualClock(),
+      logger: loggerInto([]),
+    });
+    const failFor = (ids: readonly unknown[]) =>
+      assert.rejects(commits.add((files) => ids.map((id) => files.forgetCheck(`${id}`))));
+    await failFor([...new Array(4095).keys()]);
+    commits.admit();
+    await failFor(["last"]);
+    assert.throws(() => commits.admit(), { code: "storage-failed", message: "no space. Nothing was registered" });
+  });
+
+  it("a refused registration leaves nothing to write, and no file if only its sync has failed", async () => {
+    const { local, disk } = await startAgent();
+    disk.before = full;
+    await assert.rejects(local.registerService(service("web")), /Nothing was registered/);
+    assert.equal(local.writeFailure, undefined);
+    const { put } = disk;
+    Object.assign(disk, { before: () => undefined, put: (name: string, content: Uint8Array) => put(name, content).then(full) });
+    await assert.rejects(local.registerCheck(ttlCheck("c")), /Nothing was registered/);
+    assert.deepEqual(await disk.ids(), []);
+  });
+
+  it("a repeated deregistration does not touch the disk", async () => {
+    const { local, disk, log } = await agentWithWeb();
+    await local.deregisterService("web");
+    disk.before = full;
+    await local.deregisterService("web");
+    assert.deepEqual(log.slice(1), ["warn Failed to deregister service: Service does not exist service=web"]);
+  });
+
+  it("an agent that stops with unwritten changes and a deferred output leaves no timer", async () => {
+    const { local, disk, clock, stop } = await agentWithWeb();
+    disk.before = full;
+    await assert.rejects(local.updateTtl("c", "passing", "new"));
+    await stop();
+    assert.equal(clock.pending, 0);
+  });
+
+  it("at most 32 registrations take effect before the disk has written the first", async () => {
+    const { local, disk } = await startAgent();
+    disk.before = () => new Promise(() => {});
+    for (let at = 0; at < 40; at++) void local.registerService(service(`s${at}`));
+    await settle();
+    assert.equal(local.services.size, 32);
+  });
+});
