@@ -11,12 +11,12 @@ export const areas = {
   },
   local: {
     sources: ["core/agent/local"],
-    tests: ["core/agent/local/"],
+    tests: ["core/agent/local/", "plugins/http/recorded", "plugins/http/borrowed-tokens"],
   },
   sessions: {
     sources: [
       ...["sessions", "lock-delays"].map((name) => `core/agent/leader/${name}.ts`),
-      ...["apply/sessions", "model/validate-session", "query/sessions", "tables/lock-delays"].map(
+      ...["apply/kv", "apply/sessions", "model/validate-session", "query/sessions", "tables/lock-delays"].map(
         (name) => `core/catalog/${name}.ts`,
       ),
       "core/endpoints/session.ts",
@@ -25,9 +25,9 @@ export const areas = {
     ],
     tests: [
       ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test"].map((name) => `core/agent/${name}`),
-      ...["cases", "restoring"].map((name) => `core/catalog/${name}`),
-      ...["endpoints", "vectors"].map((name) => `core/endpoints/${name}`),
-      ...["http/recorded", "cli/lock"].map((name) => `plugins/${name}`),
+      ...["cases", "restoring", "large-effects", "deleted-trees", "sessions"].map((name) => `core/catalog/${name}`),
+      ...["endpoints", "vectors", "session"].map((name) => `core/endpoints/${name}`),
+      ...["http/recorded", "http/session", "cli/lock"].map((name) => `plugins/${name}`),
     ],
   },
   acl: {

@@ -370,6 +370,8 @@ function query(kind: string, first: string, second: string, options: Options): Q
       return { kind: "nodeSessions", node: first };
     case "coordinates":
       return { kind: "coordinates" };
+    case "coordinate":
+      return { kind: "coordinate", node: first };
     case "address":
       return { kind: "byAddress", address: first };
     default:

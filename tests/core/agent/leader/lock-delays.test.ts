@@ -5,20 +5,24 @@ import type { Command, CommandResult } from "../../../../core/catalog/model/comm
 import { emptyBytes } from "../../../../core/types/bytes.ts";
 import { noLeader } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { memoryAlarms } from "../../../support/memory-alarms.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { registration } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
-function server() {
+function server(alarms?: ReturnType<typeof memoryAlarms>) {
   const [clock, catalog] = [new VirtualClock(), new Catalog()];
-  const log = { isFailing: false };
+  const log = { isFailing: false, batches: [] as number[] };
   const apply = (command: Command): CommandResult => {
     const result = catalog.apply(catalog.lastIndex + 1, command);
     timers.onApplied(command.kind === "lockDelaysEnd" ? command.delays : undefined);
     return result;
   };
-  const write = async (command: Command) => (log.isFailing ? Promise.reject(noLeader()) : apply(command));
-  const timers: LockDelayTimers = new LockDelayTimers({ clock, logger: silent, catalog, raft: { write } });
+  const write = async (command: Command) => {
+    if (command.kind === "lockDelaysEnd") log.batches.push(command.delays.length);
+    return log.isFailing ? Promise.reject(noLeader()) : apply(command);
+  };
+  const timers: LockDelayTimers = new LockDelayTimers({ clock, logger: silent, alarms, catalog, raft: { write } });
   apply(registration("n1"));
   /** Ends a session that holds a key. */
   const loseLock = (lockDelay: number): void => {
@@ -78,4 +82,54 @@ describe("a lock-delay", () => {
     log.isFailing = false;
     assert.equal(await leftAfter(1000), 0);
   });
+
+  it("one command ends at most 16 lock-delays, and only a leader proposes it", async () => {
+    const { timers, log, loseLock, leftAfter } = server();
+    timers.start();
+    for (let count = 0; count < 16; count++) loseLock(1000);
+    timers.start();
+    timers.stop();
+    loseLock(1000);
+    assert.equal(await leftAfter(5000), 17);
+    timers.start();
+    assert.deepEqual([await leftAfter(0), log.batches], [0, [16, 1]]);
+  });
+
+  it("a failed end of a lock-delay is retried each second, but not by a former leader", async () => {
+    const { clock, timers, log, loseLock, leftAfter } = server();
+    timers.start();
+    loseLock(1000);
+    log.isFailing = true;
+    await leftAfter(2999);
+    const failing = clock.advance(1);
+    timers.stop();
+    await failing;
+    assert.deepEqual([log.batches, clock.pending], [[1, 1, 1], 0]);
+  });
+
+  it("a lock-delay with an alarm goes on across a restart, and leaves no alarm", async () => {
+    const alarms = memoryAlarms();
+    const first = server(alarms);
+    first.timers.start();
+    await first.leftAfter(1000);
+    for (const duration of [15_000, 30_000]) first.loseLock(duration);
+    const { clock, timers, loseLock, leftAfter } = server(alarms);
+    await clock.advance(11_000);
+    for (const duration of [15_000, 30_000]) loseLock(duration);
+    timers.start();
+    assert.deepEqual([await leftAfter(4999), await leftAfter(1), await leftAfter(15_000), alarms.size], [2, 1, 0, 0]);
+  });
+
+  for (const alarms of [undefined, memoryAlarms()])
+    it(`a restore at a leader ${alarms ? "with" : "without"} alarms starts a lock-delay anew`, async () => {
+      const { catalog, timers, loseLock, leftAfter } = server(alarms);
+      timers.start();
+      loseLock(15_000);
+      await leftAfter(10_000);
+      const restoring = catalog.restore();
+      for (const part of [...catalog.snapshot()]) restoring.push(part);
+      restoring.finish();
+      timers.start();
+      assert.deepEqual([await leftAfter(14_999), await leftAfter(1)], [1, 0]);
+    });
 });

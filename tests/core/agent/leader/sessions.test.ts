@@ -2,12 +2,20 @@
  * Sessions with a TTL end after twice that time. No session ends before the time that was promised
  * to its client.
  */
-import { SessionTimers } from "../../../../core/agent/leader/sessions.ts";
+import { SessionExpiry, SessionTimers } from "../../../../core/agent/leader/sessions.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { emptyBytes } from "../../../../core/types/bytes.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { AgentError, noLeader } from "../../../../core/types/errors.ts";
 import { World } from "../../../simulator/world.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { memoryAlarms } from "../../../support/memory-alarms.ts";
+import { registration, sessionFields } from "../../../support/registration.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
+import { loggerInto } from "../local/fixture.ts";
 
 /** `cost` is the time that each look at the clock takes. */
 function timers(destroy: (id: string, at: number) => Promise<void>, cost = 0) {
@@ -95,5 +103,101 @@ describe("a session with a TTL", () => {
     assert.equal(sessions.renew("a"), false);
     await until(2_600_000);
     assert.equal(attempts - before, 10);
+  });
+});
+
+const idOf = (number: number): string => sessionFields(number).id;
+
+/** A new leader that finds sessions with these TTLs, numbered from 0. A write takes 5 ms. */
+function leaderWith(ttls: readonly string[], alarms?: ReturnType<typeof memoryAlarms>) {
+  const [clock, catalog, proposed, log, samples] = [
+    new VirtualClock(),
+    new Catalog(),
+    [] as string[],
+    [] as string[],
+    [] as string[],
+  ];
+  const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  apply(registration("n1"));
+  for (const [number, ttl] of ttls.entries()) apply({ kind: "sessionCreate", session: sessionFields(number, { ttl }), now: 0 });
+  const raft = {
+    isFailing: false,
+    async write(command: Command) {
+      assert.ok(command.kind === "sessionDestroy");
+      proposed.push(`${command.id.at(-1)} at ${clock.monotonic()}`);
+      if (raft.isFailing) throw noLeader();
+      await new Promise<void>((resolve) => clock.after(5, resolve));
+      expiry.remove(command.id);
+      return apply(command);
+    },
+  };
+  const metrics = {
+    ...noMetrics,
+    sample: (name: string) => ({ observe: (time: number) => void samples.push(`${name} ${time}`) }),
+  };
+  const expiry: SessionExpiry = new SessionExpiry({ clock, logger: loggerInto(log), metrics, alarms, catalog, raft });
+  expiry.start();
+  return { expiry, clock, raft, apply, proposed, log, samples };
+}
+
+describe("the sessions of a leader", () => {
+  it("a new leader expires each session with a TTL once, the earliest first, and measures the write", async () => {
+    const { expiry, clock, proposed, samples } = leaderWith(["20s", "10s", "10s", "", "0s", "10s", "10s"]);
+    for (const number of [3, 5]) expiry.remove(idOf(number));
+    assert.deepEqual([expiry.size, clock.pending], [4, 1]);
+    await clock.advance(200_000);
+    assert.deepEqual(proposed, ["1 at 20000", "2 at 20000", "6 at 20000", "0 at 40000"]);
+    assert.deepEqual([expiry.size, expiry.renew(idOf(0)), expiry.renew(idOf(3))], [0, false, true]);
+    assert.equal(samples[0], "session_ttl.invalidate 5");
+  });
+
+  for (const [event, act] of Object.entries<(expiry: SessionExpiry) => unknown>({
+    "a restore": (expiry) => expiry.start(),
+    "a renewal": (expiry) => expiry.renew(idOf(0)),
+    "a repeated creation": (expiry) => expiry.add({ id: idOf(0), ttl: "10s" }),
+  }))
+    it(`${event} gives a session its full time again, which its alarm keeps across a restart`, async () => {
+      const alarms = memoryAlarms();
+      const { expiry, clock, proposed } = leaderWith(["10s", "20s"], alarms);
+      await clock.advance(15_000);
+      act(expiry);
+      await clock.advance(15_000);
+      expiry.stop();
+      expiry.start();
+      await clock.advance(6000);
+      assert.deepEqual([proposed, alarms.size], [["0 at 35000"], 1]);
+    });
+
+  it("a former leader has no session timer, and gives each session its full time when it leads again", async () => {
+    const { expiry, clock, proposed } = leaderWith(["10s"]);
+    expiry.stop();
+    assert.deepEqual([expiry.size, clock.pending], [0, 0]);
+    await clock.advance(15_000);
+    for (const _ of ["election", "restore"]) expiry.start();
+    await clock.advance(60_000);
+    assert.deepEqual(proposed, ["0 at 35000"]);
+  });
+
+  it("a failed expiry of a session is logged, and retried after 10, 20, 40 and 60 seconds", async () => {
+    const { raft, clock, proposed, log } = leaderWith(["10s"]);
+    raft.isFailing = true;
+    await clock.advance(150_000);
+    assert.deepEqual(
+      proposed,
+      [20, 30, 50, 90, 150].map((seconds) => `0 at ${seconds * 1000}`),
+    );
+    assert.match(log.join(), /error Session destroy failed/);
+  });
+
+  it("a new leader continues to destroy a partly destroyed session, which cannot be renewed", async () => {
+    const { expiry, raft, apply, proposed, clock, log } = leaderWith(["", ""]);
+    for (const key of "ab")
+      apply({ kind: "kv", op: { op: "acquire", key, value: emptyBytes, flags: 0, session: idOf(1) }, now: 0 });
+    apply({ kind: "sessionDestroy", id: idOf(1), now: 0, locksMax: 1 });
+    raft.isFailing = true;
+    expiry.start();
+    await clock.advance(0);
+    assert.deepEqual([proposed, expiry.renew(idOf(1))], [["1 at 0"], false]);
+    assert.match(log.join(), /error Session destroy failed/);
   });
 });

@@ -1,0 +1,82 @@
+/** The rules of sessions and locks that the scripts of tests/cases/catalog cannot express. */
+import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { Command, NewSession } from "../../../core/catalog/model/commands.ts";
+import type { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
+import { emptyBytes } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { checkFields, registration, sessionFields } from "../../support/registration.ts";
+
+const { id } = sessionFields(1);
+
+function withNode() {
+  const catalog = new Catalog();
+  const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  const create = (number: number, more: Partial<NewSession> = {}) =>
+    apply({ kind: "sessionCreate", session: sessionFields(number, more), now: 0 });
+  apply(registration("n1"));
+  return { catalog, apply, create };
+}
+
+describe("sessions in the catalog", () => {
+  it("the catalog rejects a session with an unknown behavior", () => {
+    assert.deepEqual(withNode().create(1, { behavior: "keep" as never }), {
+      kind: "rejected",
+      message: "Invalid session behavior: keep",
+    });
+  });
+
+  it("a session changes only checks of the type session that name it, and says so in their output", () => {
+    const { catalog, apply, create } = withNode();
+    const check = (type: string, SessionName: string) =>
+      checkFields(`${type} ${SessionName}`, { type, status: "warning", definition: { SessionName } });
+    apply(registration("n1", { checks: [check("session", "a"), check("ttl", "a")] }));
+    const outputs = () =>
+      catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n1" }).result.flatMap(({ output }) => output || []);
+    create(1, { name: "a" });
+    assert.deepEqual(outputs(), [`Session '${id}' in force`]);
+    apply({ kind: "sessionDestroy", id, now: 0 });
+    assert.deepEqual(outputs(), [`Session '${id}' is invalid`]);
+  });
+
+  it("a session with four locks ends with the second command that may release two", () => {
+    const { catalog, apply, create } = withNode();
+    create(1, { behavior: "delete" });
+    for (const key of "abcd") apply({ kind: "kv", op: { op: "acquire", key, value: emptyBytes, flags: 0, session: id }, now: 0 });
+    for (const [result, left] of [
+      [{ kind: "took", effect: false }, 2],
+      [{ kind: "done" }, 0],
+      [{ kind: "done" }, 0],
+    ]) {
+      assert.deepEqual(apply({ kind: "sessionDestroy", id, now: 0, locksMax: 2 }), result);
+      assert.equal(catalog.evaluate<"kvList">({ kind: "kvList", prefix: "" }).result.length, left);
+    }
+  });
+
+  it("the change log has the creation and the end of a session", () => {
+    const { catalog, apply, create } = withNode();
+    create(1);
+    apply({ kind: "sessionDestroy", id, now: 0 });
+    const changes = catalog.evaluate<"changes">({ kind: "changes" }).result;
+    const sides = changes.flatMap((change) => (change.kind === "session" ? [change.before?.id, change.after?.id] : []));
+    assert.deepEqual(sides, [undefined, id, id, undefined]);
+  });
+
+  for (const query of [
+    { kind: "session", id },
+    { kind: "sessions" },
+    { kind: "nodeSessions", node: "n1" },
+    { kind: "coordinates" },
+    { kind: "coordinate", node: "N1" },
+  ] as const)
+    it(`the query ${query.kind} omits the rows that a token may not read`, () => {
+      const { catalog, apply, create } = withNode();
+      create(1);
+      const coordinate = { vec: [0], error: 1, adjustment: 0, height: 0 };
+      apply({ kind: "coordinates", updates: [{ node: "n1", segment: "", coordinate }] });
+      const filters = [true, false].map(
+        (shows) => ({ session: () => shows, coordinate: () => shows }) as unknown as ResultFilter,
+      );
+      const counts = [undefined, ...filters].map((filter) => [catalog.evaluate(query, filter).result ?? []].flat().length);
+      assert.deepEqual(counts, [1, 1, 0]);
+    });
+});

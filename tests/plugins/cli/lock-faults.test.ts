@@ -1,0 +1,264 @@
+/** `consul lock` with an agent that fails, and with keys that Consul's Go client also writes. */
+import type { KvOp, NewSession } from "../../../core/catalog/model/commands.ts";
+import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { sessionFields } from "../../support/registration.ts";
+import { createAgentUnderTest } from "../http/agent-under-test.ts";
+import { done, keysOf, lock, only, passSeconds, quiet } from "./lock-fixture.ts";
+
+const [lockFlags, semaphoreFlags] = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n];
+const [first, second] = [sessionFields(1).id, sessionFields(2).id];
+const slots = (...ids: string[]) => JSON.stringify({ Limit: 2, Holders: Object.fromEntries(ids.sort().map((id) => [id, true])) });
+
+/** Begins `consul lock`, which has sent nothing yet. The sessions `first` and `second` exist. */
+async function start(limit: number, flags: readonly string[] = [], others: Partial<NewSession> = {}) {
+  const agent = await createAgentUnderTest();
+  agent.clock.skip(100_000);
+  for (const number of [1, 2])
+    agent.apply({ kind: "sessionCreate", session: sessionFields(number, { node: "node-a", ...others }), now: 0 });
+  const kv = (op: KvOp) => agent.apply({ kind: "kv", op, now: 0 });
+  const ownFlags = limit === 1 ? lockFlags : semaphoreFlags;
+  const set = (value: string, flags = ownFlags) => kv({ op: "set", key: "a/.lock", value: utf8(value), flags });
+  const acquire = (key: string, session: string) => kv({ op: "acquire", key, session, value: utf8(""), flags: ownFlags });
+  const run = lock(agent, `-n=${limit}`, ...flags, "a", "x");
+  return {
+    ...run,
+    agent,
+    kv,
+    set,
+    /** Gives the lock or all slots to the other sessions. */
+    occupy(): void {
+      if (limit > 1) set(slots(first, second));
+      for (const id of [first, second]) acquire(limit > 1 ? `a/${id}` : "a/.lock", id);
+    },
+    pair: (key = "a/.lock") => agent.catalog.evaluate<"kvGet">({ kind: "kvGet", key }).result,
+    session: () =>
+      agent.catalog.evaluate<"sessions">({ kind: "sessions" }).result.find(({ name }) => name) ?? assert.fail("none"),
+    count: (pattern: RegExp) => run.requests.filter((line) => pattern.test(line)).length,
+    on(pattern: RegExp, act: () => unknown, times = Infinity): void {
+      let left = times;
+      run.network.before = (request) => pattern.test(request) && left-- > 0 && act();
+    },
+    async endChild(): Promise<void> {
+      only(run.children).end(done);
+      await quiet();
+    },
+  };
+}
+
+for (const [kind, limit] of [
+  ["lock", 1],
+  ["semaphore", 2],
+] as const)
+  describe(`consul lock with a ${kind}`, () => {
+    it(`consul lock writes a ${kind} in Consul's format, reads it consistently, and leaves no timer`, async () => {
+      const { agent, pair, session, count, children, endChild, host, network } = await start(limit, ["-verbose"]);
+      network.drops = /index=/;
+      await passSeconds(agent, 3);
+      const { id, name } = session();
+      assert.deepEqual([name, only(children).command.output], ["Consul lock for 'x' at 'a'", "inherit"]);
+      assert.deepEqual(
+        [pair()?.flags, text(pair()?.value ?? utf8("?"))],
+        limit === 1 ? [lockFlags, ""] : [semaphoreFlags, slots(id)],
+      );
+      assert.equal(only(children).command.env["CONSUL_LOCK_FENCE"], String(agent.catalog.lastIndex));
+      assert.deepEqual([count(/GET .*kv(?!.*consistent)/), count(/wait=4000ms/)], [1, 1]);
+      await endChild();
+      assert.match(host.written.stdout, /Starting handler\nChild terminated, releasing lock\nCleanup succeeded\n$/);
+      assert.deepEqual([count(/destroy/), network.hanging, agent.clock.pending], [1, 0, 0]);
+    });
+
+    it(`consul lock waits for a taken ${kind} with blocking queries that end at its timeout`, async () => {
+      const { agent, occupy, requests, state, count, pair } = await start(limit, ["-timeout=5s"]);
+      occupy();
+      const before = pair();
+      await passSeconds(agent, 5);
+      // A contender for a semaphore wakes its first query with its own key.
+      assert.deepEqual(requests.join().match(/wait=\w+/g), [...new Array(limit).fill("wait=4000ms"), "wait=1000ms"]);
+      assert.deepEqual([state.code, count(/acquire=/), pair()], [1, limit - 1, before]);
+    });
+
+    it(`consul lock takes a dead holder's ${kind} within 500 ms after its lock-delay`, async () => {
+      const { agent, occupy, children, pair, session } = await start(limit, [], { lockDelay: 15_000 });
+      occupy();
+      agent.apply({ kind: "sessionDestroy", id: first, now: 0 });
+      await passSeconds(agent, 1);
+      assert.equal(children.length, 0);
+      agent.apply({ kind: "lockDelaysEnd", delays: agent.catalog.lockDelays.all() });
+      await agent.clock.advance(500).then(quiet);
+      assert.deepEqual([children.length, pair(`a/${first}`)], [1, undefined]);
+      assert.equal(text(pair()?.value ?? utf8("?")), limit === 1 ? "" : slots(second, session().id));
+    });
+
+    for (const [holder, others, seconds] of [
+      ["a lease", { ttl: "15s" }, 15],
+      ["a session with a check", { ttl: "15s", nodeChecks: ["serfHealth"] }, 0],
+      ["a session without a TTL", {}, 0],
+    ] as const)
+      it(`consul lock waits ${seconds}s for a ${kind} whose key was deleted under ${holder}`, async () => {
+        const { agent, occupy, kv, children } = await start(limit, [], others);
+        occupy();
+        await passSeconds(agent, seconds && 8);
+        kv({ op: "delete", key: limit === 1 ? "a/.lock" : `a/${first}` });
+        await passSeconds(agent, seconds - 1);
+        assert.equal(children.length, seconds === 0 ? 1 : 0);
+        await passSeconds(agent, seconds && 2);
+        assert.equal(children.length, 1);
+      });
+
+    type Run = Awaited<ReturnType<typeof start>>;
+    const cleanups: readonly [string, RegExp, (run: Run) => unknown, RegExp][] = [
+      ["another has taken", /destroy/, ({ occupy }) => occupy(), /Cleanup aborted/],
+      ["another takes at the last moment", /DELETE .*lock/, ({ occupy }) => occupy(), /Cleanup aborted/],
+      ["has other flags by now", /destroy/, ({ set }) => set("", 1n), /cleanup failed: Existing key does not match/],
+      ["is gone", /destroy/, ({ kv }) => kv({ op: "deleteTree", prefix: "a" }), /Cleanup succeeded/],
+    ];
+    for (const [name, moment, act, said] of cleanups)
+      it(`consul lock does not delete a released ${kind} that ${name}`, async () => {
+        const run = await start(limit, ["-verbose"]);
+        run.on(moment, () => act(run));
+        await quiet().then(run.endChild);
+        assert.match(run.host.written.stdout + run.host.written.stderr, said);
+        assert.equal(run.pair() === undefined, name === "is gone");
+      });
+  });
+
+describe("consul lock with a semaphore that others change", () => {
+  for (const [value, flags, error] of [
+    ["", 1n, /does not match semaphore use/],
+    ["{", semaphoreFlags, /lock decoding failed/],
+    ["{}", semaphoreFlags, /limit conflict \(lock: 0,/],
+    ["", semaphoreFlags, undefined],
+    ['{"Limit":2}', semaphoreFlags, undefined],
+    [slots(`../${first}`, `${first}/x`), semaphoreFlags, undefined],
+  ] as const)
+    it(`consul lock -n=2 ${error ? "refuses" : "takes"} a key with "${value.slice(0, 30)}", and writes no foreign key`, async () => {
+      const { set, host, children, count } = await start(2);
+      set(value, flags);
+      await quiet();
+      assert.match(host.written.stderr, error ?? /^$/);
+      assert.deepEqual([children.length, count(/5e551011/)], [error ? 0 : 1, 0]);
+    });
+
+  it("consul lock -n=2 repeats a lost check-and-set, even after its timeout, and when it releases", async () => {
+    const { agent, on, set, endChild, pair } = await start(2, ["-timeout=1ms"]);
+    on(/cas=/, () => [set(slots()), agent.clock.skip(1)], 1);
+    await quiet();
+    const [own = ""] = Object.keys(JSON.parse(text(pair()?.value ?? utf8(""))).Holders);
+    on(/cas=/, () => set(slots(own, first)), 1);
+    await endChild();
+    assert.deepEqual([text(pair()?.value ?? utf8("")), await keysOf(agent)], [slots(first), ["a/.lock"]]);
+  });
+
+  it("consul lock -n=2 runs no child if its own key vanishes during the acquisition", async () => {
+    const { on, kv, host } = await start(2);
+    on(/consistent/, () => kv({ op: "deleteTree", prefix: "a" }));
+    await quiet();
+    assert.match(host.written.stderr, /failed to make contender entry: its key/);
+  });
+
+  for (const loss of ["its own key", "its slot", "the flags"])
+    it(`consul lock -n=2 gives its child a grace period after the loss of ${loss}`, async () => {
+      const { kv, set, session, children } = await start(2);
+      kv({ op: "set", key: "a/!sorts-first", value: utf8(""), flags: 0 });
+      await quiet();
+      assert.deepEqual(only(children).signals, []);
+      if (loss === "its own key") kv({ op: "delete", key: `a/${session().id}` });
+      else if (loss === "its slot") set(slots());
+      else set(slots(session().id), 1n);
+      await quiet();
+      assert.deepEqual(only(children).signals, ["SIGTERM"]);
+    });
+});
+
+describe("consul lock with an agent that fails", () => {
+  for (const [request, status, error] of [
+    [/create/, 200, /the response has no session ID/],
+    [/GET .*kv/, 500, /acquisition failed: failed to read lock: .*500/],
+  ] as const)
+    it(`consul lock exits with 1 if ${request.source} is answered with an empty ${status}`, async () => {
+      const { on, state, host } = await start(1);
+      on(request, () => status);
+      await quiet();
+      assert.equal(state.code, 1);
+      assert.match(host.written.stderr, error);
+    });
+
+  for (const [status, times, signals] of [
+    [500, 2, []],
+    [429, 2, []],
+    [500, 3, ["SIGTERM"]],
+    [403, 1, ["SIGTERM"]],
+  ] as const)
+    it(`consul lock -monitor-retry=2 ${signals.length ? "loses" : "keeps"} the lock after ${times} reads in a row get ${status}`, async () => {
+      const { agent, on, set, children } = await start(1, ["-monitor-retry=2"]);
+      await quiet();
+      for (const round of signals.length ? ["first"] : ["first", "second"]) {
+        on(/kv/, () => status, times);
+        set(round);
+        await passSeconds(agent, 2);
+      }
+      assert.deepEqual(only(children).signals, signals);
+    });
+
+  for (const [requests, status, attempts] of [
+    [/release=/, 403, 1],
+    [/release=/, 500, 12],
+  ] as const)
+    it(`consul lock gives up a release that gets ${status} after ${attempts} attempts`, async () => {
+      const { agent, on, endChild, count, host } = await start(1);
+      on(requests, () => status);
+      await quiet().then(endChild);
+      await passSeconds(agent, attempts);
+      assert.equal(count(requests), attempts);
+      assert.match(host.written.stderr, /^Lock release failed/);
+    });
+
+  it("consul lock repeats a failed renewal each second, and stops its child when one is refused", async () => {
+    const { agent, on, count, children, endChild, host } = await start(1, ["-verbose"]);
+    on(/renew/, () => Promise.reject(new Error("connection refused")), 1);
+    await passSeconds(agent, 6);
+    assert.deepEqual([count(/renew/), only(children).signals], [2, []]);
+    on(/renew/, () => 404);
+    await passSeconds(agent, 1).then(endChild);
+    assert.match(host.written.stdout, /Lock lost, killing child\nTerminating child pid 7\nChild terminated\n/);
+    assert.match(host.written.stderr, /^Lock lost.*404/);
+  });
+
+  it("consul lock without renewals sends SIGTERM after 12s and SIGKILL after 14s, and stops renewing", async () => {
+    const { agent, network, children } = await start(1);
+    network.drops = /renew/;
+    for (const [seconds, signals] of [
+      [11, ""],
+      [2, "SIGTERM"],
+      [1, "SIGTERM,SIGKILL"],
+    ] as const) {
+      await passSeconds(agent, seconds);
+      assert.equal(only(children).signals.join(), signals);
+    }
+    assert.equal(network.hanging, 0);
+  });
+
+  it("consul lock reports a lost lock if its child ends during a long pause of the command", async () => {
+    const { agent, endChild, host } = await start(1);
+    await quiet();
+    agent.clock.skip(12_000);
+    await endChild();
+    assert.match(host.written.stderr, /^Lock lost.*no renewal succeeded in time/);
+  });
+
+  it("consul lock extends its watchdog's deadline with each renewal, and reports the watchdog's end", async () => {
+    const { agent, processes, endChild, host } = await start(1);
+    const times: number[] = [];
+    const startGroup: ProcessRunner["startGroup"] = (command) => {
+      const child = processes.start({ ...command, output: "inherit" });
+      times.push(command.grace);
+      return { ...child, allow: (time) => times.push(time), emptied: child.ended.then(() => {}), hasLostWatchdog: () => true };
+    };
+    Object.assign(processes, { startGroup });
+    await passSeconds(agent, 3).then(endChild);
+    assert.deepEqual(times, [5000, 14_000, 14_000]);
+    assert.match(host.written.stderr, /^Lock lost.*watchdog/);
+  });
+});
