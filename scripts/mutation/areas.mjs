@@ -24,7 +24,9 @@ export const areas = {
       "plugins/cli/lock",
     ],
     tests: [
-      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test"].map((name) => `core/agent/${name}`),
+      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test", "local/reboot"].map(
+        (name) => `core/agent/${name}`,
+      ),
       ...["cases", "restoring", "large-effects", "deleted-trees", "sessions"].map((name) => `core/catalog/${name}`),
       ...["endpoints", "vectors", "session"].map((name) => `core/endpoints/${name}`),
       ...["http/recorded", "http/session", "cli/lock"].map((name) => `plugins/${name}`),

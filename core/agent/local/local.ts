@@ -160,9 +160,9 @@ export class LocalState {
     this.#changed();
   }
 
-  removeCheck(id: string): boolean {
+  removeCheck(id: string): void {
     const entry = this.#checks.get(id);
-    if (entry === undefined) return false;
+    if (entry === undefined) return;
     this.#checks.delete(id);
     this.#since.delete(id);
     this.#fileCheck(id, entry.check.serviceId, undefined);
@@ -171,7 +171,6 @@ export class LocalState {
     this.untestedChecks.delete(id);
     this.removedChecks.set(id, entry);
     this.#changed();
-    return true;
   }
 
   /**

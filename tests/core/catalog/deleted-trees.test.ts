@@ -66,4 +66,23 @@ describe("recursive KV deletion", () => {
     assert.ok(result.kind === "txn" && result.errors.length === 1);
     assert.equal(catalog.hash(), before);
   });
+
+  for (const [rows, bytes] of [
+    [501, 0],
+    [3, 400_000],
+  ] as const)
+    it(`the change log lists only the first of two trees with ${rows} keys of ${bytes} bytes that one command deletes`, () => {
+      const catalog = new Catalog();
+      const write = { value: new Uint8Array(bytes), flags: 0 };
+      for (const [prefix, count] of Object.entries({ a: rows, b: rows, c: 1 }))
+        for (let at = 0; at < count; at++)
+          catalog.apply(catalog.lastIndex + 1, { kind: "kv", op: { op: "set", key: prefix + at, ...write }, now: 0 });
+      const ops = [..."abc"].map((key) => ({ on: "kv", verb: "delete-tree", key, ...write, index: 0, session: "" }) as const);
+      catalog.apply(catalog.lastIndex + 1, { kind: "txn", ops, now: 0 });
+      const changes = catalog
+        .evaluate<"changes">({ kind: "changes" })
+        .result.filter((item) => item.kind !== "horizon" && !item.after);
+      const names = changes.map((change) => (change.kind === "tree" ? change.before?.prefix : change.kind));
+      assert.deepEqual(names, [...new Array(rows).fill("key"), "b", "c"]);
+    });
 });

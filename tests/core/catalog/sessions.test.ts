@@ -52,13 +52,20 @@ describe("sessions in the catalog", () => {
     }
   });
 
-  it("the change log has the creation and the end of a session", () => {
+  it("the change log has the creation and the end of a session, and what it has changed", () => {
     const { catalog, apply, create } = withNode();
-    create(1);
+    apply(registration("n1", { checks: [checkFields("c", { type: "session", definition: { SessionName: "a" } })] }));
+    create(1, { name: "a" });
+    apply({ kind: "kv", op: { op: "acquire", key: "k", value: emptyBytes, flags: 0, session: id }, now: 0 });
+    apply({ kind: "kv", op: { op: "delete", key: "k" }, now: 0 });
     apply({ kind: "sessionDestroy", id, now: 0 });
     const changes = catalog.evaluate<"changes">({ kind: "changes" }).result;
     const sides = changes.flatMap((change) => (change.kind === "session" ? [change.before?.id, change.after?.id] : []));
     assert.deepEqual(sides, [undefined, id, id, undefined]);
+    assert.deepEqual(
+      changes.slice(-5).map(({ kind }) => kind),
+      ["session", "key", "key", "session", "check"],
+    );
   });
 
   for (const query of [
@@ -79,4 +86,38 @@ describe("sessions in the catalog", () => {
       const counts = [undefined, ...filters].map((filter) => [catalog.evaluate(query, filter).result ?? []].flat().length);
       assert.deepEqual(counts, [1, 1, 0]);
     });
+
+  it("the end of a session deletes its prepared queries", () => {
+    const { catalog, apply, create } = withNode();
+    create(1);
+    const query = {
+      id: sessionFields(9).id,
+      name: "",
+      session: id,
+      template: { type: "" },
+      service: { Service: "web", Failover: {} },
+    };
+    apply({ kind: "preparedQueryPut", mode: "create", query: query as never });
+    const count = () => catalog.evaluate<"preparedQueries">({ kind: "preparedQueries" }).result.length;
+    assert.equal(count(), 1);
+    apply({ kind: "sessionDestroy", id, now: 0 });
+    assert.equal(count(), 0);
+  });
+
+  it("a transaction that would have ended a session leaves no lock-delay when it fails", () => {
+    const { catalog, apply, create } = withNode();
+    apply(registration("n1", { checks: [checkFields("c")] }));
+    create(1, { lockDelay: 1000, nodeChecks: ["c"] });
+    apply({ kind: "kv", op: { op: "acquire", key: "k", value: emptyBytes, flags: 0, session: id }, now: 0 });
+    const target = { on: "check", node: "n1", check: { ...checkFields("c"), modifyIndex: 0 } } as const;
+    apply({
+      kind: "txn",
+      ops: [
+        { ...target, verb: "delete" },
+        { ...target, verb: "get" },
+      ],
+      now: 0,
+    });
+    assert.deepEqual(catalog.lockDelays.all(), []);
+  });
 });

@@ -133,6 +133,9 @@ describe("RPC endpoint responses", () => {
     });
     assert.deepEqual(await call(served, "Internal.NodeInfo", { ...dc, Node: "n" }), { ...meta, Dump: null });
     assert.deepEqual(await call(served, "Txn.Read", { ...dc, Ops: [] }), { ...meta, Index: 0, Results: [], Errors: null });
+    assert.equal(await call(served, "Session.Apply", { ...dc, Op: "destroy", Session: { ID: unknownSession } }), "");
+    for (const field of ["Session", "SessionID"])
+      assert.deepEqual(await call(served, "Session.Get", { ...dc, [field]: unknownSession }), { ...meta, Sessions: null });
     assert.deepEqual(await call(served, "Session.Renew", { ...dc, SessionID: unknownSession }), {
       ...meta,
       Index: 0,

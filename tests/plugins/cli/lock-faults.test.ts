@@ -107,6 +107,19 @@ for (const [kind, limit] of [
         assert.equal(children.length, 1);
       });
 
+    it(`consul lock takes a released ${kind} as soon as its holder's lease ends`, async () => {
+      const { agent, occupy, kv, set, children } = await start(limit, [], { ttl: "15s" });
+      occupy();
+      await quiet();
+      if (limit === 1) kv({ op: "delete", key: "a/.lock" });
+      else set(slots(second));
+      await quiet();
+      assert.equal(children.length, 0);
+      agent.apply({ kind: "sessionDestroy", id: first, now: 0 });
+      await quiet();
+      assert.equal(children.length, 1);
+    });
+
     type Run = Awaited<ReturnType<typeof start>>;
     const cleanups: readonly [string, RegExp, (run: Run) => unknown, RegExp][] = [
       ["another has taken", /destroy/, ({ occupy }) => occupy(), /Cleanup aborted/],
@@ -149,6 +162,26 @@ describe("consul lock with a semaphore that others change", () => {
     on(/cas=/, () => set(slots(own, first)), 1);
     await endChild();
     assert.deepEqual([text(pair()?.value ?? utf8("")), await keysOf(agent)], [slots(first), ["a/.lock"]]);
+  });
+
+  it("consul lock -n=2 stops trying to release its slot after 100 lost check-and-sets", async () => {
+    const { on, set, session, endChild, state } = await start(2);
+    await quiet();
+    let attempts = 0;
+    on(/cas=/, () => set(slots(session().id) + " ".repeat(++attempts)));
+    await endChild();
+    for (let round = 0; round < 100 && state.code === undefined; round++) await quiet();
+    assert.deepEqual([attempts, state.code], [100, 0]);
+  });
+
+  it("consul lock -n=2 lists the holders in the order of their IDs, as Go does", async () => {
+    const { agent, kv, set, session, pair } = await start(2);
+    const id = "ffffffff-ffff-ffff-ffff-ffffffffffff";
+    agent.apply({ kind: "sessionCreate", session: sessionFields(0, { id, node: "node-a" }), now: 0 });
+    kv({ op: "acquire", key: `a/${id}`, session: id, value: utf8(""), flags: semaphoreFlags });
+    set(slots(id));
+    await quiet();
+    assert.equal(text(pair()?.value ?? utf8("")), slots(id, session().id));
   });
 
   it("consul lock -n=2 runs no child if its own key vanishes during the acquisition", async () => {
@@ -260,5 +293,31 @@ describe("consul lock with an agent that fails", () => {
     await passSeconds(agent, 3).then(endChild);
     assert.deepEqual(times, [5000, 14_000, 14_000]);
     assert.match(host.written.stderr, /^Lock lost.*watchdog/);
+  });
+
+  it("consul lock leaves an empty and free key if its cleanup fails", async () => {
+    const { on, endChild, pair, state } = await start(1);
+    on(/DELETE/, () => 500);
+    await quiet().then(endChild);
+    assert.deepEqual([state.code, pair()?.value.length, pair()?.session], [1, 0, undefined]);
+  });
+
+  it("consul lock -verbose says that it kills a child that ignores an interrupt", async () => {
+    const { agent, host } = await start(1, ["-verbose"]);
+    await quiet();
+    host.interrupt();
+    await passSeconds(agent, 5);
+    assert.match(host.written.stdout, /Shutdown triggered, killing child\n.*\nChild did not exit after grace period/);
+  });
+
+  it("consul lock waits for a holder's lease anew if that holder had got the lock back", async () => {
+    const { agent, occupy, kv, children } = await start(1, [], { ttl: "15s" });
+    for (const seconds of [8, 12]) {
+      occupy();
+      await passSeconds(agent, 1);
+      kv({ op: "delete", key: "a/.lock" });
+      await passSeconds(agent, seconds);
+    }
+    assert.equal(children.length, 0);
   });
 });

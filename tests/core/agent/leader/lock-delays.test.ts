@@ -92,7 +92,7 @@ describe("a lock-delay", () => {
     loseLock(1000);
     assert.equal(await leftAfter(5000), 17);
     timers.start();
-    assert.deepEqual([await leftAfter(0), log.batches], [0, [16, 1]]);
+    assert.deepEqual([await leftAfter(0), await leftAfter(5000), log.batches], [0, 0, [16, 1]]);
   });
 
   it("a failed end of a lock-delay is retried each second, but not by a former leader", async () => {

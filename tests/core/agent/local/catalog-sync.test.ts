@@ -280,7 +280,7 @@ describe("the sync of a change", () => {
       for (const id of "abcdefghi") set(id);
       await settle();
       const resume = servers.hold();
-      for (const id of "abcdefghi") assert.equal(kind === "check" ? state.removeCheck(id) : state.removeService(id), true);
+      for (const id of "abcdefghi") state[kind === "check" ? "removeCheck" : "removeService"](id);
       await settle();
       set("i");
       await resume();
@@ -296,6 +296,41 @@ describe("the sync of a change", () => {
     state.setCheck(checkFields("c"), "new");
     await resume();
     assert.deepEqual(servers.writes.slice(9), ["register a b as old", "register c as new"]);
+  });
+
+  it("two requests for one check are each answered with their own write", async () => {
+    const { state, sync, servers } = await agentWithWeb();
+    const update = (status: string): Promise<void> => {
+      state.updateCheck("c", status, "");
+      return sync.sent([checkKey("c")]);
+    };
+    const resumeFirst = servers.hold();
+    const first = update("warning");
+    await settle();
+    const second = update("critical");
+    await settle();
+    void resumeFirst();
+    const resumeSecond = servers.hold();
+    assert.deepEqual([await isSettled(first), await isSettled(second)], [true, false]);
+    await resumeSecond();
+    assert.equal(await isSettled(second), true);
+  });
+
+  it("a service can replace its checks while the removal of an unknown check is pending", async () => {
+    const { local, servers, sync } = await agentWithWeb();
+    servers.register({ checks: [checkFields("unknown")] });
+    servers.fail(/unknown/, rejected("no"));
+    await sync.pausedFor(settle).then(settle);
+    await local.registerService(service("web"), { replaceExistingChecks: true });
+    assert.equal(servers.rows, "web unknown=passing");
+  });
+
+  it("a service that a reload removes is no outage, and one that it respells leaves nothing unsent", async () => {
+    const { servers, reload, state } = await startAgent({ services: [service("db")] });
+    servers.fail(/web/, noLeader());
+    await reload({ services: [service("web")] });
+    await reload({ services: [service("WEB")] });
+    assert.deepEqual([servers.writes[2], servers.rows, state.unsentKeys()], ["deregister db as registration", "WEB", []]);
   });
 
   it("a batch of checks that finds no leader is not tried one by one", async () => {
@@ -444,5 +479,28 @@ describe("a denied token", () => {
     assert.equal(servers.rows, "web c=passing");
     await clock.advance(2000);
     assert.equal(servers.rows, "web c=critical");
+  });
+
+  for (const kind of ["service", "check"])
+    it(`a ${kind} whose removal was denied gets no other token once the catalog no longer shows its row`, async () => {
+      const { local, servers } = await startAgent();
+      const register = () =>
+        kind === "check"
+          ? local.registerCheck(ttlCheck("x", { token: "X" }))
+          : local.registerService(service("x", { token: "X" }));
+      const deregister = () => (kind === "check" ? local.deregisterCheck("x") : local.deregisterService("x"));
+      await register();
+      servers.fail(/register/);
+      await deregister();
+      servers.apply({ kind: "deregister", node: "n1", serviceId: undefined, checkId: undefined, now: 0 });
+      await register().then(deregister);
+      assert.equal(servers.writes.at(-1), "deregister x as X");
+    });
+
+  it("a new check with a denied token is synced with the token of its service", async () => {
+    const { local, servers } = await agentWithWeb({ token: "W" });
+    servers.fail(/D$/);
+    await local.registerCheck(ttlCheck("d", { serviceId: "web", token: "D" }));
+    assert.deepEqual(servers.writes, ["register d as D", "register d as W"]);
   });
 });

@@ -20,7 +20,7 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
     random: createRandom(seedOf("coordinates")),
     logger,
     config: { nodeName: "n1" },
-    cluster: { members: () => new Array(clusterSize), coordinate: () => origin },
+    cluster: { members: (pool) => new Array(pool === "lan" ? clusterSize : 0), coordinate: () => origin },
     store: {
       write: (command, options) => {
         assert.equal(options?.token, "agent");

@@ -148,7 +148,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const node: ReturnType<AntiEntropyOptions["node"]> = { ...ownNode, taggedAddresses: {}, meta: {} };
   const [log, state, hooks] = [[] as string[], new LocalState(clock), createHooks(() => {})];
   const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log) };
-  const cluster = { members: () => new Array(clusterSize) };
+  const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
   const sync = new AntiEntropy({ ...ports, node: () => node, cluster, store: servers.store, tokens: { get: (kind) => kind } });
   const persisted = createLocalPersistence({ ...ports, files: disk, crypto });
   const local = new Registrations({

@@ -49,6 +49,51 @@ describe("a change of a registration", () => {
       assert.equal(agent.clock.pending, 0);
     });
 
+  it("awaitRemoval of a service also waits for the removal of its sidecar", async () => {
+    const { local, servers } = await agentWithWeb({ sidecar });
+    servers.hold(/sidecar/);
+    void local.deregisterService("web");
+    assert.equal(await isSettled(local.awaitRemoval("service", "web")), false);
+  });
+
+  it("a deregistration that follows a queued reload is applied after it", async () => {
+    const { local, reload } = await startAgent();
+    await Promise.all([local.deregisterService("db"), reload({ services: [service("db")] }), local.deregisterService("db")]);
+    assert.equal(local.services.size, 0);
+  });
+
+  it("maintenance is a critical check without output, which keeps its first reason or a default one", async () => {
+    const { local } = await startAgent({ services: [service("web")] });
+    for (const [reason, notes] of [
+      ["", /^Maintenance mode is enabled for this/],
+      ["why", /^why$/],
+    ] as const) {
+      for (const [enable, given] of [
+        [false, ""],
+        [true, reason],
+        [true, "later"],
+      ] as const)
+        await Promise.all([local.setNodeMaintenance(enable, given), local.setServiceMaintenance("web", enable, given)]);
+      assert.equal(local.checks.size, 2);
+      for (const { check } of local.checks.values()) {
+        assert.deepEqual([check.status, check.output], ["critical", ""]);
+        assert.match(check.notes, notes);
+      }
+    }
+  });
+
+  it("a plugin's filter changes a service before it is registered", async () => {
+    const { local, hooks, servers } = await startAgent();
+    hooks.onFilter("registerService", (definition) => ({ ...definition, id: "filtered" }));
+    await local.registerService(service("web"));
+    assert.equal(servers.rows, "filtered");
+  });
+
+  it("a read-only copy of a cluster refuses registrations", async () => {
+    const { local } = await startAgent({ snapshotCopy: true });
+    await assert.rejects(local.registerService(service("web")), /read-only copy/);
+  });
+
   it("a refused request does not wait for the catalog", async () => {
     const { local, servers } = await agentWithWeb();
     servers.hold();
@@ -292,5 +337,13 @@ describe("the defaults of a definition", () => {
   it("a sidecar gets no port if either end of the range is 0", () => {
     assert.throws(() => portOf(5, 80, 0, 7), /auto-assignment disabled/);
     assert.throws(() => portOf(5, 80, 5, 0), /auto-assignment disabled/);
+  });
+
+  it("a service's port defaults to its default named port, and an upstream's type to service", () => {
+    const ports = [{ name: "http", port: 81, isDefault: true }];
+    const query = { DestinationType: "prepared_query" };
+    const fields = serviceFields(service("web", { port: 0, ports, socketPath: "/s", proxy: { Upstreams: [{}, query] } }));
+    assert.deepEqual([fields.port, fields.ports, fields.socketPath], [81, ports, "/s"]);
+    assert.deepEqual(fields.proxy, { Upstreams: [{ DestinationType: "service" }, query] });
   });
 });

@@ -3,7 +3,7 @@ import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { createLocalPersistence, type LocalPersistenceOptions } from "../../../../core/agent/local/persisted.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const nameOf = (folder: string, hash: string, id: string): string => `${folder}/${createHash(hash).update(id).digest("hex")}`;
 const ofConsul = (Port: number): string => JSON.stringify({ Service: { ID: "web", Service: "web", Port } });
@@ -18,15 +18,18 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
       isFull ? Promise.reject(new Error("no space")) : disk.set(name, text(content)),
     delete: async (name: string) => disk.delete(name),
   };
+  const clock = new VirtualClock();
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) };
   return {
     disk,
     logged,
+    files,
+    clock,
     persisted: createLocalPersistence({
       files,
       logger,
       crypto: createCrypto(),
-      clock: new VirtualClock(),
+      clock,
     } as unknown as LocalPersistenceOptions),
   };
 }
@@ -74,4 +77,43 @@ describe("persisted registrations", () => {
       assert.doesNotMatch(logged.join(), /secret/);
       assert.equal(disk.size, 1);
     });
+
+  it("persisted proxy defaults keep a list of UpstreamConfigs, and drop the map of Consul 1.8", async () => {
+    for (const UpstreamConfigs of [[{ Config: { a: 1 } }], { db: { a: 1 } }]) {
+      const file = JSON.stringify({ ServiceID: "p", Defaults: { UpstreamConfigs } });
+      const [defaults] = await diskWith({ [nameOf("services/configs", "md5", "p")]: file }).persisted.defaults();
+      assert.deepEqual(defaults?.config, Array.isArray(UpstreamConfigs) ? { UpstreamConfigs } : {});
+    }
+  });
+
+  it("a service file with data that nests 500 levels deep is not loaded", async () => {
+    const file = `{"Service":{"Service":"web","Other":${'{"a":'.repeat(500)}1${"}".repeat(500)}}}`;
+    assert.deepEqual(await diskWith({ [nameOf("services", "md5", "web")]: file }).persisted.services(), []);
+  });
+
+  it("slow reads of persisted services let timers run in between", async () => {
+    const { persisted, files, clock } = diskWith(Object.fromEntries(["a", "b"].map((id) => [nameOf("services", "md5", id), ""])));
+    Object.assign(clock, { soon: (act: () => void) => clock.after(0, act) });
+    let reads = 0;
+    files.get = async () => {
+      clock.skip(10);
+      return utf8(ofConsul(++reads));
+    };
+    const loading = persisted.services();
+    await settle();
+    assert.equal(reads, 1);
+    await clock.advance(1000).then(() => loading);
+  });
+
+  it("a failed rewrite of a service's file does not keep the file from being deleted", async () => {
+    const { disk, files, persisted } = diskWith({ [nameOf("services", "md5", "web")]: ofConsul(1) }, { isFull: true });
+    const [web = assert.fail("not loaded")] = await persisted.services();
+    files.get = () => Promise.reject(new Error("I/O error"));
+    disk.set(nameOf("services", "md5", "new"), "half written");
+    for (const id of ["web", "new"]) {
+      await assert.rejects(persisted.saveService(web, id), /no space/);
+      await persisted.forgetService(id);
+    }
+    assert.equal(disk.size, 0);
+  });
 });

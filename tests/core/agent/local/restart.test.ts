@@ -262,4 +262,8 @@ describe("a slow or full disk", () => {
     await settle();
     assert.equal(local.services.size, 32);
   });
+
+  it("an agent without unwritten changes sets no timer to retry them", async () => {
+    assert.equal((await startAgent()).clock.pending, 1, "only that of the full sync");
+  });
 });
