@@ -503,4 +503,16 @@ describe("a denied token", () => {
     await local.registerCheck(ttlCheck("d", { serviceId: "web", token: "D" }));
     assert.deepEqual(servers.writes, ["register d as D", "register d as W"]);
   });
+
+  it("a denied registration gets no other token for a row that was being removed when it came", async () => {
+    const { local, state, servers } = await agentWithWeb();
+    const resume = servers.hold();
+    void local.deregisterService("web");
+    await settle();
+    state.setService(serviceFields("web"), "W");
+    void resume();
+    servers.fail(/W$/);
+    await settle().then(() => local.deregisterService("web"));
+    assert.deepEqual(servers.writes, ["deregister web as default", "register web as W", "deregister web as W"]);
+  });
 });

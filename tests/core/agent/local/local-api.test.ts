@@ -4,6 +4,7 @@ import { redactDefinition, redactUrls } from "../../../../core/agent/local/shown
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { serviceFields as plainRecord } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
 import { type Agent, agentWithWeb, hour, isSettled, service, startAgent, ttlCheck } from "./fixture.ts";
 
@@ -92,6 +93,18 @@ describe("a change of a registration", () => {
   it("a read-only copy of a cluster refuses registrations", async () => {
     const { local } = await startAgent({ snapshotCopy: true });
     await assert.rejects(local.registerService(service("web")), /read-only copy/);
+  });
+
+  it("a registration waits for the removal of a replaced check even if its service is sent first", async () => {
+    const { local, servers } = await agentWithWeb({}, { checks: [http] });
+    const resume = servers.hold();
+    void local.deregisterCheck("h");
+    await settle();
+    const answer = local.registerService(service("web"), { replaceExistingChecks: true });
+    await settle();
+    void resume();
+    servers.hold(/deregister c/);
+    assert.deepEqual([await isSettled(answer), servers.writes[1]], [false, "register web as default"]);
   });
 
   it("a refused request does not wait for the catalog", async () => {
@@ -214,6 +227,14 @@ describe("the output of a check", () => {
       await agent.local.updateTtl("c", "warning", "new");
       assert.deepEqual([await outputAfter(agent, 9999), await outputAfter(agent, 1)], ["", "new"]);
     });
+
+  it("a deferred output that a registration has sent is not sent again", async () => {
+    const { local, clock, servers } = await agentWithWeb();
+    await local.updateTtl("c", "passing", "deferred");
+    await local.registerService(service("web", { checks: [ttlCheck("c")] }));
+    await clock.advance(20_000);
+    assert.deepEqual(servers.writes, ["register web c as default"]);
+  });
 
   it("a check_update_interval of 0 sends a new output before the update is answered", async () => {
     const { local, servers } = await agentWithWeb({}, { checkUpdateInterval: 0 });
@@ -345,5 +366,9 @@ describe("the defaults of a definition", () => {
     const fields = serviceFields(service("web", { port: 0, ports, socketPath: "/s", proxy: { Upstreams: [{}, query] } }));
     assert.deepEqual([fields.port, fields.ports, fields.socketPath], [81, ports, "/s"]);
     assert.deepEqual(fields.proxy, { Upstreams: [{ DestinationType: "service" }, query] });
+  });
+
+  it("a plain service's record has none of the optional fields", () => {
+    assert.deepEqual(serviceFields(service("web")), plainRecord("web"));
   });
 });

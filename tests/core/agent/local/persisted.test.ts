@@ -46,10 +46,13 @@ describe("persisted registrations", () => {
   });
 
   it("a persisted service file that cannot be renamed is loaded, and deleted with its service", async () => {
-    const { disk, persisted } = diskWith({ [nameOf("services", "sha256", "web")]: ofConsul(1) }, { isFull: true });
+    const { disk, files, logged, persisted } = diskWith({ [nameOf("services", "sha256", "web")]: ofConsul(1) }, { isFull: true });
     assert.equal((await persisted.services()).length, 1);
     await persisted.forgetService("web");
     assert.equal(disk.size, 0);
+    assert.match(logged.join(), /"warn","Failed converting/);
+    files.delete = () => assert.fail("there is nothing left to delete");
+    await persisted.forgetService("web");
   });
 
   it("a .bak copy of a persisted service file is skipped with a warning and kept", async () => {
@@ -114,6 +117,14 @@ describe("persisted registrations", () => {
       await assert.rejects(persisted.saveService(web, id), /no space/);
       await persisted.forgetService(id);
     }
+    assert.equal(disk.size, 0);
+  });
+
+  it("a file can be written and deleted before its folder was read", async () => {
+    const { disk, persisted } = diskWith({});
+    await persisted.saveTtlState("c", "passing", "", 0);
+    assert.equal(disk.size, 1);
+    await persisted.forgetTtlState("c");
     assert.equal(disk.size, 0);
   });
 });

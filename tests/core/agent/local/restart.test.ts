@@ -266,4 +266,19 @@ describe("a slow or full disk", () => {
   it("an agent without unwritten changes sets no timer to retry them", async () => {
     assert.equal((await startAgent()).clock.pending, 1, "only that of the full sync");
   });
+
+  it("a reload that cannot delete the file of a service keeps the files of its checks", async () => {
+    const { reload, disk } = await agentWithWeb();
+    disk.before = (name) => name.startsWith("services/") && full();
+    await reload({ services: [service("WEB")] });
+    assert.deepEqual(await disk.ids(), ["c", "state of c", "web"]);
+  });
+
+  it("each unwritable check of the node in a batch is refused, and the others are registered", async () => {
+    const { local, disk } = await startAgent();
+    disk.before = () => disk.changes <= 2 && full();
+    const refusals = ["a", "b"].map((id) => assert.rejects(local.registerCheck(ttlCheck(id)), /Nothing was registered/));
+    await Promise.all([...refusals, local.registerCheck(ttlCheck("c"))]);
+    assert.deepEqual(await disk.ids(), ["c"]);
+  });
 });
