@@ -1,5 +1,6 @@
 /** The RPC methods of sessions, between a client agent and a server. */
 import type { StoreApi } from "../../../core/api/store.ts";
+import { destroySessionCall } from "../../../core/endpoints/session.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, sessionFields } from "../../support/registration.ts";
 import { clientOf, servedCatalog, startServer } from "./rpc-pair.ts";
@@ -45,5 +46,9 @@ describe("sessions over RPC", () => {
     });
     const renew = (number: number, token: string) => world.settle(client.renewSession(sessionFields(number).id, { token }));
     assert.deepEqual([await renew(1, "good"), await renew(1, "bad"), await renew(9, "good")], [true, false, false]);
+  });
+
+  it("a request to destroy a session has an empty TTL, because Consul's servers validate it", () => {
+    assert.match(JSON.stringify(destroySessionCall(session.id)), /"TTL":""/);
   });
 });

@@ -320,4 +320,19 @@ describe("consul lock with an agent that fails", () => {
     }
     assert.equal(children.length, 0);
   });
+
+  it("consul lock cancels a read that gets no answer before it sends the next", async () => {
+    const { agent, network, count } = await start(1);
+    network.drops = /kv/;
+    await passSeconds(agent, 8);
+    assert.deepEqual([count(/kv/), network.hanging], [2, 1]);
+  });
+
+  it("consul lock -n=2 asks once for a dead holder's session, and leaves a living holder alone", async () => {
+    const { agent, occupy, count } = await start(2, [], { lockDelay: 15_000 });
+    occupy();
+    agent.apply({ kind: "sessionDestroy", id: first, now: 0 });
+    await passSeconds(agent, 2);
+    assert.deepEqual([count(/session\/info/), count(new RegExp(second))], [1, 0]);
+  });
 });

@@ -83,4 +83,14 @@ describe("/v1/session/", () => {
     const { put } = await start();
     for (const path of ["create", "renew/id", "destroy/id"]) assert.equal((await put(`${path}?ns=team`)).status, 400, path);
   });
+
+  it("each read of sessions refuses PUT", async () => {
+    const { put } = await start();
+    for (const path of ["list", "info/id", "node/n"]) assert.equal((await put(path)).status, 405, path);
+  });
+
+  it("a session_ttl_min of 0 stands for 10s", async () => {
+    const { put } = await start('session_ttl_min = "0s"');
+    assert.match(await (await put("create", { TTL: "9s" })).text(), /between \[10s/);
+  });
 });

@@ -200,4 +200,12 @@ describe("the sessions of a leader", () => {
     assert.deepEqual([proposed, expiry.renew(idOf(1))], [["1 at 0"], false]);
     assert.match(log.join(), /error Session destroy failed/);
   });
+
+  it("a restore drops the timer and the alarm of a session that the new state lacks", () => {
+    const alarms = memoryAlarms();
+    const { expiry, apply, clock } = leaderWith(["10s"], alarms);
+    apply({ kind: "sessionDestroy", id: idOf(0), now: 0 });
+    expiry.start();
+    assert.deepEqual([expiry.size, alarms.size, clock.pending], [0, 0, 0]);
+  });
 });
