@@ -82,7 +82,7 @@ export async function applyPreparedQuery(
 ): Promise<string> {
   const result = await store.write(commandFor(operation, query, crypto), options);
   if (result.kind === "rejected") throw rejected(result.message);
-  if (result.kind === "took" && !result.effect) throw rejected(nonExistentMessage("prepared query", query.id));
+  if (result.kind === "conditional" && !result.isApplied) throw rejected(nonExistentMessage("prepared query", query.id));
   return result.kind === "stored" ? result.id : query.id;
 }
 

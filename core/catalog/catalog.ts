@@ -91,8 +91,8 @@ const sweptPerCommand = 1000;
 const [indexBytesOfRow, indexBytesOfKey] = [320, 96];
 
 const done: CommandResult = { kind: "done" };
-const took: CommandResult = { kind: "took", effect: true };
-const tookNot: CommandResult = { kind: "took", effect: false };
+const applied: CommandResult = { kind: "conditional", isApplied: true };
+const notApplied: CommandResult = { kind: "conditional", isApplied: false };
 const outdated: CommandResult = {
   kind: "rejected",
   message: "Cannot write: concurrent requests keep replacing the same nodes, services or checks. Try again",
@@ -308,7 +308,7 @@ export class Catalog {
       case "kv":
         tables.author = command.author;
         // A refused operation has changed nothing, so it needs no journal.
-        return applyKv(tables, index, command.op) ? took : tookNot;
+        return applyKv(tables, index, command.op) ? applied : notApplied;
       case "register":
         tables.journal.begin();
         register(tables, index, command);
@@ -320,7 +320,7 @@ export class Catalog {
       case "sessionCreate":
         return { kind: "session", id: createSession(tables, index, command.session).id };
       case "sessionDestroy":
-        return endSession(tables, index, command.id, command.locksMax) ? done : tookNot;
+        return endSession(tables, index, command.id, command.locksMax) ? done : notApplied;
       case "txn": {
         tables.author = command.author;
         tables.journal.begin();
@@ -342,15 +342,15 @@ export class Catalog {
         setHistoryRule(tables, index, command);
         return done;
       case "autopilot":
-        return setAutopilot(tables, index, command) ? took : tookNot;
+        return setAutopilot(tables, index, command) ? applied : notApplied;
       case "inviteCreate":
       case "inviteUse":
       case "inviteRevoke":
-        return applyJoinCode(tables, command) ? took : tookNot;
+        return applyJoinCode(tables, command) ? applied : notApplied;
       case "aclPut":
       case "aclDelete":
       case "aclBootstrap":
-        return applyAcl(tables, index, command) ? took : tookNot;
+        return applyAcl(tables, index, command) ? applied : notApplied;
       case "lockDelaysEnd":
         for (const delay of command.delays) tables.lockDelays.end(delay);
         return done;

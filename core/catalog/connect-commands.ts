@@ -26,23 +26,23 @@ function apply(tables: Tables, index: LogIndex, command: ConnectCommand): Comman
     case "preparedQueryPut":
       return { kind: "stored", id: putPreparedQuery(tables, index, command) };
     case "preparedQueryDelete":
-      return { kind: "took", effect: deletePreparedQuery(tables, index, command.id) };
+      return { kind: "conditional", isApplied: deletePreparedQuery(tables, index, command.id) };
     case "configEntryPut":
-      return { kind: "took", effect: putConfigEntry(tables, index, command) };
+      return { kind: "conditional", isApplied: putConfigEntry(tables, index, command) };
     case "configEntryDelete":
-      return { kind: "took", effect: deleteConfigEntry(tables, index, command) };
+      return { kind: "conditional", isApplied: deleteConfigEntry(tables, index, command) };
     case "intentionPut":
       if (command.intention.id !== "") return { kind: "stored", id: putIntention(tables, index, command) };
       putConfigEntry(tables, index, { kind: "configEntryPut", entry: entryWithIntention(tables, command.intention) });
       return { kind: "stored", id: "" };
     case "intentionDelete":
-      return { kind: "took", effect: deleteIntention(tables, index, findIntention(tables, command.id)) };
+      return { kind: "conditional", isApplied: deleteIntention(tables, index, findIntention(tables, command.id)) };
     case "intentionDeleteBetween":
-      return { kind: "took", effect: deleteIntention(tables, index, intentionBetween(tables, command)) };
+      return { kind: "conditional", isApplied: deleteIntention(tables, index, intentionBetween(tables, command)) };
     case "caCreate":
-      return { kind: "took", effect: createCa(tables, index, command) };
+      return { kind: "conditional", isApplied: createCa(tables, index, command) };
     case "caReplace":
-      return { kind: "took", effect: replaceCa(tables, index, command.ca, command.index) };
+      return { kind: "conditional", isApplied: replaceCa(tables, index, command.ca, command.index) };
     default:
       return unreachable(command);
   }

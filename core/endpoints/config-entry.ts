@@ -45,7 +45,7 @@ import { rejected } from "../types/errors.ts";
 export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
     const result = await writeCommandForRpc(served, command, args, call);
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   };
   return [
     ...readHandlers(served, entriesOfKind()),
@@ -108,8 +108,8 @@ function entryCall(method: string, op: "upsert" | "delete", entry: ConfigEntry, 
   const Entry = encodeEntryRecord({ entry, createIndex: 0, modifyIndex: index ?? 0 });
   const args = { Op: index === undefined ? op : `${op}-cas`, EntryKind: entry.Kind, Entry };
   return writeCall(method, args, (reply) => ({
-    kind: "took",
-    effect: op === "upsert" ? reply !== false : index === undefined || new Fields(reply).flag("Deleted"),
+    kind: "conditional",
+    isApplied: op === "upsert" ? reply !== false : index === undefined || new Fields(reply).flag("Deleted"),
   }));
 }
 

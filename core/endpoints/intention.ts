@@ -138,7 +138,7 @@ type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "i
 export function intentionApplyCall(command: IntentionCommand): Call<CommandResult> {
   if (command.kind !== "intentionPut") {
     const Intention = command.kind === "intentionDelete" ? { ID: command.id } : endsToWireFields(command);
-    return writeCall("Intention.Apply", { Op: "delete", Intention }, () => ({ kind: "took", effect: true }));
+    return writeCall("Intention.Apply", { Op: "delete", Intention }, () => ({ kind: "conditional", isApplied: true }));
   }
   const { mode, intention } = command;
   const args = { Op: mode, Intention: encodeIntention(mode === "update" ? intention : { ...intention, id: "" }) };
@@ -149,7 +149,7 @@ export function intentionApplyCall(command: IntentionCommand): Call<CommandResul
 async function apply(served: HandlerContext & IdAndTimeSource, args: Fields, call: RpcCall): Promise<string> {
   const draft = decodeDraft(args.fields("Intention"));
   const result = await writeCommandForRpc(served, commandOf(served, args.text("Op"), draft), args, call);
-  if (result.kind === "took" && !result.effect && draft.id !== "") throw deleteNotFoundError(draft.id);
+  if (result.kind === "conditional" && !result.isApplied && draft.id !== "") throw deleteNotFoundError(draft.id);
   return result.kind === "stored" ? result.id : draft.id;
 }
 

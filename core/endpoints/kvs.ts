@@ -124,9 +124,9 @@ function isConditional(op: KvOp): boolean {
 
 /** Consul answers false to every operation without a condition, although it always takes effect. */
 export function encodeKvResult(op: KvOp, result: CommandResult): boolean {
-  return isConditional(op) && result.kind === "took" && result.effect;
+  return isConditional(op) && result.kind === "conditional" && result.isApplied;
 }
 
 function decodeKvResult(op: KvOp, reply: Value): CommandResult {
-  return { kind: "took", effect: !isConditional(op) || reply === true || reply === 1 };
+  return { kind: "conditional", isApplied: !isConditional(op) || reply === true || reply === 1 };
 }

@@ -52,7 +52,10 @@ export function preparedQueryApplyCall(
   command: ConnectCommandOf<"preparedQueryPut" | "preparedQueryDelete">,
 ): Call<CommandResult> {
   if (command.kind === "preparedQueryDelete")
-    return writeCall("PreparedQuery.Apply", { Op: "delete", Query: { ID: command.id } }, () => ({ kind: "took", effect: true }));
+    return writeCall("PreparedQuery.Apply", { Op: "delete", Query: { ID: command.id } }, () => ({
+      kind: "conditional",
+      isApplied: true,
+    }));
   const { mode, query } = command;
   const args = { Op: mode, Query: encodeQuery(mode === "create" ? { ...query, id: "" } : query) };
   return writeCall("PreparedQuery.Apply", args, (reply) => ({ kind: "stored", id: textOf(reply, "ID") }));

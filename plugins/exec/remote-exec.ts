@@ -190,7 +190,7 @@ class Results {
     try {
       const op = { op: "acquire", key, value, flags: 0, session: this.#session } as const;
       const result = await store.write({ kind: "kv", op, now: store.now() }, { token: tokens.get("agent") });
-      if (result.kind === "took" && result.effect) return true;
+      if (result.kind === "conditional" && result.isApplied) return true;
       const error = result.kind === "rejected" ? result.message : "write failed";
       logger.log("error", "failed to write remote exec result", { key, error });
     } catch (error) {

@@ -177,6 +177,6 @@ export class ServerJoinCodeIssuer {
   async #write(command: JoinCodeCommand): Promise<boolean> {
     const result = await this.#options.server.store.write(command);
     if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   }
 }

@@ -32,7 +32,7 @@ describe("repeated server pauses under load", () => {
       const put = (server: Server): Promise<unknown> =>
         waitFor(
           () => load.put(self, server, key),
-          (output) => output?.kind === "took",
+          (output) => output?.kind === "conditional",
         );
       await put(old);
       group.pause(old);
@@ -72,7 +72,7 @@ describe("repeated server pauses under load", () => {
     // The leader cannot know at once that it is alone. It may accept a write, but must not
     // acknowledge it.
     const output = await load.put(self, leader, load.freshKey());
-    assert.notEqual(output?.kind, "took");
+    assert.notEqual(output?.kind, "conditional");
     group.resume(second);
     await load.acknowledged(between);
     group.resume(first);

@@ -53,7 +53,7 @@ function keyOutput(op: RegisterOp): KeyOutput | undefined {
   if (op.type !== "ok") return undefined;
   return op.f === "read"
     ? { kind: "value", value: op.value ?? undefined, holder: undefined }
-    : { kind: "took", effect: op.value };
+    : { kind: "conditional", isApplied: op.value };
 }
 
 type LockOp = Op<"acquire" | "release" | "destroy-session" | "read-lock">;

@@ -75,7 +75,7 @@ async function setUp(host: string) {
 }
 
 const kv = (op: Extract<Command, { kind: "kv" }>["op"]): Command => ({ kind: "kv", op, now: 0 });
-const took = { kind: "took", effect: true };
+const took = { kind: "conditional", isApplied: true };
 const anyhow = { consistency: "default" } as const;
 
 const registration = {
@@ -131,7 +131,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       const { result, meta } = await store.read<"kvGet">({ kind: "kvGet", key: "a/b" }, { consistency: "consistent" });
       assert.deepEqual([result?.value, result?.flags, meta.knownLeader], [new Uint8Array([0, 255]), 2n ** 64n - 1n, true]);
       const cas = (index: number) => store.write(kv({ op: "cas", key: "a/b", value: utf8("x"), flags: 0, index }));
-      assert.deepEqual(await cas(1), { kind: "took", effect: false });
+      assert.deepEqual(await cas(1), { kind: "conditional", isApplied: false });
       assert.deepEqual(await cas(result?.modifyIndex ?? 0), took);
       assert.deepEqual((await store.read<"kvKeys">({ kind: "kvKeys", prefix: "", separator: "/" }, anyhow)).result, ["a/"]);
       assert.deepEqual((await store.read<"kvGet">({ kind: "kvGet", key: "none" }, anyhow)).result, undefined);

@@ -156,13 +156,13 @@ export async function runAgentSwarm(seed: number): Promise<History> {
       const act = async (): Promise<KeyOutput> => {
         if (reading) return { kind: "value", value: await get(agent, key, consistency), holder: undefined };
         await put(agent, key, value);
-        return { kind: "took", effect: true };
+        return { kind: "conditional", isApplied: true };
       };
       // An agent without power never answers, so its client stops waiting.
       const lost = sleep(world, 20_000).then(() => undefined);
       const output = await Promise.race([act().catch(() => undefined), lost]);
       if (output !== undefined) complete(output, world.now);
-      if (output?.kind === "took") reader.expect(value);
+      if (output?.kind === "conditional") reader.expect(value);
     }
     working--;
   };

@@ -78,7 +78,10 @@ async function lockAndUnlock(agent: Agent): Promise<void> {
   const session = await createSession(agent, "s1", "30s", newId());
   const op = { key: "lock", value: emptyBytes, flags: 0, session };
   for (const act of ["acquire", "release"] as const)
-    assert.deepEqual(await agent.store.write({ kind: "kv", op: { op: act, ...op }, now: 0 }), { kind: "took", effect: true });
+    assert.deepEqual(await agent.store.write({ kind: "kv", op: { op: act, ...op }, now: 0 }), {
+      kind: "conditional",
+      isApplied: true,
+    });
   await agent.store.write({ kind: "sessionDestroy", id: session, now: 0 });
 }
 

@@ -97,7 +97,7 @@ async function put(agent: Agent, key: string, value: string, datacenter = ""): P
   const op = { op: "set", key, value: utf8(value), flags: 0 } as const;
   const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, { datacenter });
   if (result.kind === "rejected") throw new Error(result.message);
-  assert.equal(result.kind, "took");
+  assert.equal(result.kind, "conditional");
 }
 
 async function get(agent: Agent, key: string, datacenter = ""): Promise<string | undefined> {

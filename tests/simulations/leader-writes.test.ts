@@ -29,7 +29,7 @@ function scenario(name: string, run: (busy: BusyClient) => Promise<void>): void 
       const write = async (count: number): Promise<void> => {
         for (let done = 0; done < count; done++) {
           const op = { op: "cas", key: `k${world.now}`, value: emptyBytes, flags: 0, index: 0 } as const;
-          assert.deepEqual(await client.agent.store.write({ kind: "kv", op, now: 0 }), { kind: "took", effect: true });
+          assert.deepEqual(await client.agent.store.write({ kind: "kv", op, now: 0 }), { kind: "conditional", isApplied: true });
           acknowledged.push(op.key);
           await sleep(world, 100);
         }

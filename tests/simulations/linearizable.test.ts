@@ -8,8 +8,8 @@ const put = (value: string): KeyInput => ({ kind: "put", value });
 const get: KeyInput = { kind: "get" };
 const cas = (expected: string | undefined, value: string): KeyInput => ({ kind: "cas", value, expected, ambiguous: false });
 const acquire = (session: string): KeyInput => ({ kind: "acquire", value: session, session });
-const took: KeyOutput = { kind: "took", effect: true };
-const tookNot: KeyOutput = { kind: "took", effect: false };
+const took: KeyOutput = { kind: "conditional", isApplied: true };
+const tookNot: KeyOutput = { kind: "conditional", isApplied: false };
 const saw = (value: string | undefined, holder?: string): KeyOutput => ({ kind: "value", value, holder });
 const never = Number.POSITIVE_INFINITY;
 

@@ -50,7 +50,7 @@ export async function createNodeSession({ host, agent }: Machine, fields: Partia
 export async function acquire({ store }: Agent, key: string, session: string): Promise<boolean> {
   const op = { op: "acquire", key, value: emptyBytes, flags: 0, session } as const;
   const result = await store.write({ kind: "kv", op, now: store.now() });
-  return result.kind === "took" && result.effect;
+  return result.kind === "conditional" && result.isApplied;
 }
 
 /** Creates a session that no fault ends. */

@@ -124,7 +124,7 @@ function request<Result>({ host, agent }: Machine, act: (agent: Machine["agent"]
 async function acquire(machine: Machine, session: string): Promise<boolean> {
   const op = { op: "acquire", key: "lock", value: utf8(""), flags: 0, session } as const;
   const result = await request(machine, ({ store }) => store.write({ kind: "kv", op, now: store.now() }));
-  return result.kind === "took" && result.effect;
+  return result.kind === "conditional" && result.isApplied;
 }
 
 async function hasSession({ agent }: Machine, id: string): Promise<boolean> {

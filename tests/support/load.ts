@@ -184,7 +184,7 @@ export class Load {
         const key = `${this.#name}/kept/${client}/${this.#history.count}`;
         const value = this.#value();
         const output = await this.#write(client, server, key, { kind: "put", value }, "", agent);
-        if (output?.kind === "took" && output.effect) this.#kept.set(key, value);
+        if (output?.kind === "conditional" && output.isApplied) this.#kept.set(key, value);
       } else if (draw < 45)
         await this.#write(client, server, this.#key(random), { kind: "put", value: this.#value() }, "", agent);
       else if (draw < 75) seen = await this.#read(client, server, this.#key(random), draw < 60 ? "" : "consistent", agent);
@@ -255,7 +255,7 @@ export class Load {
     if (response.kind === "response" && response.status === 200) {
       const effect = response.body.trim() === "true";
       const now = performance.now();
-      returned({ kind: "took", effect }, now);
+      returned({ kind: "conditional", isApplied: effect }, now);
       this.#longestGap = Math.max(this.#longestGap, now - this.#lastAcknowledged);
       this.#lastAcknowledged = now;
       this.#acknowledged++;
@@ -264,7 +264,7 @@ export class Load {
         resolve();
         return false;
       });
-      return { kind: "took", effect };
+      return { kind: "conditional", isApplied: effect };
     }
     this.#note(response);
     if (response.kind === "response" && notCarriedOut.test(response.body)) {

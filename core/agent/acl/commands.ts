@@ -81,7 +81,7 @@ function needsOfConnect(command: ConnectCommand, rows: RowLookup): readonly Perm
       return isNamedOrTemplateQuery(query) ? [toWrite("query", query.name), ...replaced] : replaced;
     }
     case "preparedQueryDelete":
-      return onPreparedQuery(command.id, rows) ?? { kind: "took", effect: false };
+      return onPreparedQuery(command.id, rows) ?? { kind: "conditional", isApplied: false };
     case "configEntryPut": {
       if (command.isCopy) throw serverOnlyError("copying a config entry");
       const named = servicesNamedBy(command.entry).map((name): Permission => ({ resource: "service", action: "read", name }));
@@ -104,7 +104,7 @@ function needsOfConnect(command: ConnectCommand, rows: RowLookup): readonly Perm
     case "intentionDeleteBetween":
       return [toWrite("intention", command.destination.name)];
     case "intentionDelete":
-      return onIntention(command.id, rows) ?? { kind: "took", effect: false };
+      return onIntention(command.id, rows) ?? { kind: "conditional", isApplied: false };
     case "caCreate":
     case "caReplace":
       throw serverOnlyError(command.kind);

@@ -55,7 +55,7 @@ export class AutopilotOperations implements AutopilotApi {
     if (remote !== undefined) return remote.call(configureAutopilotCall(settings, options.index), options);
     const result = await this.#options.store.write({ kind: "autopilot", settings, index: options.index });
     if (result.kind === "rejected") throw rejected(result.message);
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   }
 
   async health(options: WriteOptions = {}): Promise<ClusterHealth> {

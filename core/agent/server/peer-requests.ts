@@ -20,9 +20,10 @@ import type { Peers } from "../../peers/peers.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { rejected } from "../../types/errors.ts";
 import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
+import type { CommandResult } from "../../catalog/model/commands.ts";
 
 export type ServerRequest =
-  /** Writes an encoded command of the catalog. The answer is its {@link CommandResult}. */
+  /** Writes an encoded command of the catalog. The answer is its {@link WireResult}. */
   | { readonly kind: "write"; readonly command: Bytes }
   /**
    * Sends one piece of a long command (large-writes.ts). The pieces come in order, and `id` is the
@@ -44,6 +45,20 @@ export type ServerRequest =
   | { readonly kind: "claim"; readonly servers: readonly NodeId[]; readonly lastIndex?: LogIndex }
   /** A message with which servers bootstrap a cluster. Only core/agent/bootstrap reads it. */
   | { readonly kind: "bootstrap"; readonly message: unknown };
+
+/** Servers of 1.0.0-rc.1 know the result of a conditional command only in this form. */
+type WireResult = Exclude<CommandResult, { readonly kind: "conditional" }> | { readonly kind: "took"; readonly effect: boolean };
+
+/** Passes on every other response, such as that to an early piece of a command. */
+export function toWireResult(response: unknown): unknown {
+  const result = response as CommandResult | null | undefined;
+  return result?.kind === "conditional" ? ({ kind: "took", effect: result.isApplied } satisfies WireResult) : response;
+}
+
+export function fromWireResult(response: unknown): CommandResult {
+  const result = response as WireResult;
+  return result.kind === "took" ? { kind: "conditional", isApplied: result.effect } : result;
+}
 
 /** Twice the length of a UUID, which is enough for a session's ID. */
 const sessionIdLengthMax = 128;

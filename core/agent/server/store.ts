@@ -46,7 +46,7 @@ import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
-import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
+import { fromWireResult, type PeerRequests, type ServerRequest, toWireResult } from "./peer-requests.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { encodeCommand } from "./raft/fsm.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -256,11 +256,7 @@ export class ServerStore implements StoreApi {
     const { here, value } = await this.#forwarder.forward<CommandResult>({
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
       there: (leader) =>
-        this.#forwarder.sendToLeader(
-          leader,
-          false,
-          () => this.#sender.send(leader, data, writeTimeout) as Promise<CommandResult>,
-        ),
+        this.#forwarder.sendToLeader(leader, false, () => this.#sender.send(leader, data, writeTimeout).then(fromWireResult)),
       repeatable: false,
       ends: { cancel: options.cancel, at: "soon" },
     });
@@ -290,9 +286,9 @@ export class ServerStore implements StoreApi {
     if (!this.#options.raft.isLeader()) throw noLeader();
     switch (request.kind) {
       case "writePiece":
-        return this.#receiver.take(from, request);
+        return toWireResult(await this.#receiver.take(from, request));
       case "write":
-        return this.#proposeStamped(request.command);
+        return toWireResult(await this.#proposeStamped(request.command));
       case "readIndex":
         return this.#readBarrier.readIndex(request.consistent);
       case "renewSession":

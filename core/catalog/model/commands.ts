@@ -242,7 +242,7 @@ export type TxnResult =
 export type CommandResult =
   | { readonly kind: "done" }
   /** Whether a command that has a condition took effect. */
-  | { readonly kind: "took"; readonly effect: boolean }
+  | { readonly kind: "conditional"; readonly isApplied: boolean }
   | { readonly kind: "session"; readonly id: string }
   /** A server that gets a new record over RPC gives it another ID than the command had. */
   | { readonly kind: "stored"; readonly id: string }

@@ -333,7 +333,7 @@ export class AclAdmin implements AclAdminApi {
     const result = await store.write(command);
     if (result.kind === "rejected") throw rejected(result.message);
     await store.fresh("default");
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   }
 
   #stored<Table extends AclTable>(table: Table, id: string): AclRecordByTable[Table] {

@@ -140,7 +140,7 @@ export class CaProvider {
       );
       if (result.kind === "rejected") throw rejected(result.message);
       await store.fresh("default");
-      if (result.kind !== "took" || !result.effect) continue;
+      if (result.kind !== "conditional" || !result.isApplied) continue;
       logger.log("info", ca.root.id === before?.root.id ? "CA updated" : "CA has a new root", { root: ca.root.id });
       return;
     }

@@ -90,7 +90,7 @@ async function write({ agent }: ApiContext, request: HttpRequest, command: Conne
     parseWriteOptions(request, agent),
   );
   if (result.kind === "rejected") throw isUnknownKindError(result.message) ? serversTooOldError() : rejected(result.message);
-  return result.kind === "took" && result.effect;
+  return result.kind === "conditional" && result.isApplied;
 }
 
 export function serversTooOldError(): AgentError {

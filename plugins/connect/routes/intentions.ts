@@ -153,7 +153,7 @@ function putById(context: ApiContext, draft: IntentionDraft, id: string | undefi
 
 async function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const result = await write(context, request, intentionDelete(request.rest));
-  if (result.kind === "took" && !result.effect) throw deleteNotFoundError(request.rest);
+  if (result.kind === "conditional" && !result.isApplied) throw deleteNotFoundError(request.rest);
   return booleanReply(true, isPretty(request, context.agent));
 }
 

@@ -174,7 +174,7 @@ async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): P
   const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
   const isUnconditional = op.op === "set" || op.op === "delete" || op.op === "deleteTree";
-  return booleanReply(isUnconditional || (result.kind === "took" && result.effect), isPretty(request, agent));
+  return booleanReply(isUnconditional || (result.kind === "conditional" && result.isApplied), isPretty(request, agent));
 }
 
 function refuseConflicts(query: QueryValues, names: readonly string[]): void {

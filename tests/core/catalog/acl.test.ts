@@ -35,7 +35,7 @@ describe("the tables of ACLs", () => {
     const bootstrap = (resetIndex: number): Command => ({ kind: "aclBootstrap", token: tokenOf("again"), resetIndex });
     for (const command of [putPolicy("x", { name: "P" }), putToken("x", { secretHash: "hash-t" }), bootstrap(0), bootstrap(2)])
       assert.equal(apply(command).kind, "rejected");
-    assert.deepEqual(apply(bootstrap(1)), { kind: "took", effect: true });
+    assert.deepEqual(apply(bootstrap(1)), { kind: "conditional", isApplied: true });
   });
 
   it("deleting an auth method deletes its binding rules and tokens, and late writes restore no token", () => {

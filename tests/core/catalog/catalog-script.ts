@@ -383,8 +383,8 @@ function showResult(index: number, result: CommandResult): string[] {
   switch (result.kind) {
     case "done":
       return [`${index} done`];
-    case "took":
-      return [`${index} ${result.effect}`];
+    case "conditional":
+      return [`${index} ${result.isApplied}`];
     case "stored":
     case "session":
       return [`${index} ${result.kind} ${result.id}`];

@@ -28,7 +28,7 @@ class World {
 
   lock(key: string, session: string): boolean {
     const result = this.apply({ kind: "kv", op: { op: "acquire", key, value: utf8(""), flags: 0, session }, now: 0 });
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   }
 
   /** Applies a command as a leader does. */
@@ -76,7 +76,7 @@ describe("a session with many locks", () => {
   it("a partly destroyed session acquires no new lock and keeps its remaining locks from others", () => {
     const world = withLocks(1000);
     const [first] = world.catalog.splitCommand({ kind: "sessionDestroy", id, now: 0 });
-    assert.deepEqual(world.apply(first as Command), { kind: "took", effect: false });
+    assert.deepEqual(world.apply(first as Command), { kind: "conditional", isApplied: false });
     assert.equal(world.catalog.sizes.keys, 500);
     assert.equal(world.lock("new", id), false);
     assert.equal(world.lock("l/999", other), false);

@@ -182,7 +182,7 @@ describe("the catalog after random commands", () => {
           unwatch();
           const refused =
             result.kind === "rejected" ||
-            (result.kind === "took" && !result.effect) ||
+            (result.kind === "conditional" && !result.isApplied) ||
             (result.kind === "txn" && result.errors.length > 0);
           if (!refused) continue;
           assert.equal(catalog.hash(), before);
@@ -259,7 +259,7 @@ describe("the catalog after random commands", () => {
               break;
             default:
               // Without sessions, nothing can be locked.
-              assert.ok(result.kind === "rejected" || (result.kind === "took" && !result.effect));
+              assert.ok(result.kind === "rejected" || (result.kind === "conditional" && !result.isApplied));
           }
         });
         const rows = catalog.evaluate({ kind: "kvList", prefix: "" }).result;

@@ -43,7 +43,7 @@ describe("sessions in the catalog", () => {
     create(1, { behavior: "delete" });
     for (const key of "abcd") apply({ kind: "kv", op: { op: "acquire", key, value: emptyBytes, flags: 0, session: id }, now: 0 });
     for (const [result, left] of [
-      [{ kind: "took", effect: false }, 2],
+      [{ kind: "conditional", isApplied: false }, 2],
       [{ kind: "done" }, 0],
       [{ kind: "done" }, 0],
     ]) {

@@ -131,8 +131,11 @@ describe("recorded writes", () => {
     const { request, response } = await call("KVS-Apply");
     const op = decodeKvOp(new Fields(request.args));
     assert.equal(response.body, false);
-    assert.equal(encodeKvResult(op, { kind: "took", effect: true }), false);
-    assert.deepEqual(rpcCallsForCommand({ kind: "kv", op, now: 0 })[0]?.result(response.body), { kind: "took", effect: true });
+    assert.equal(encodeKvResult(op, { kind: "conditional", isApplied: true }), false);
+    assert.deepEqual(rpcCallsForCommand({ kind: "kv", op, now: 0 })[0]?.result(response.body), {
+      kind: "conditional",
+      isApplied: true,
+    });
   });
 
   it("a Txn.Apply response recorded from Consul round-trips through our codec", async () => {

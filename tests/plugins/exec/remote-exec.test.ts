@@ -34,7 +34,7 @@ function createExec(job: object | string | undefined) {
       const op = (command as { readonly op: Extract<KvOp, { op: "acquire" }> }).op;
       if (!state.gone) written.push(`${op.key}=${text(op.value)}`);
       assert.equal(op.session, "s1");
-      return { kind: "took", effect: !state.gone };
+      return { kind: "conditional", isApplied: !state.gone };
     },
   } as unknown as StoreApi;
   const processes: ProcessRunner = {

@@ -97,7 +97,7 @@ describe("the catalog's join codes", () => {
     apply(catalog, { kind: "inviteCreate", keys: { id, requestKey: "", verifier: "" }, options: { ttl: 100, usesMax: 2 }, now });
   const use = (catalog: Catalog, claim: string, now = 99): boolean => {
     const result = apply(catalog, { kind: "inviteUse", id: "a", use: { claim, node: "" }, now });
-    return result.kind === "took" && result.effect;
+    return result.kind === "conditional" && result.isApplied;
   };
   function copyOf(catalog: Catalog, reader: "server" | "operator"): Catalog {
     const copy = new Catalog();

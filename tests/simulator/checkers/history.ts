@@ -23,7 +23,7 @@ export type KeyInput =
 
 export type KeyOutput =
   | { readonly kind: "value"; readonly value: string | undefined; readonly holder: string | undefined }
-  | { readonly kind: "took"; readonly effect: boolean }
+  | { readonly kind: "conditional"; readonly isApplied: boolean }
   /** Refused by the catalog: no effect. */
   | { readonly kind: "rejected" };
 
@@ -42,7 +42,7 @@ export const keyModel: Model<KeyState, KeyInput, KeyOutput> = {
   initial: { value: undefined, holder: undefined, delayed: false },
   step(state, input, output) {
     if (output?.kind === "rejected") return state;
-    const took = output?.kind === "took" ? output.effect : undefined;
+    const took = output?.kind === "conditional" ? output.isApplied : undefined;
     switch (input.kind) {
       case "get":
         if (output === undefined) return state;
@@ -90,7 +90,7 @@ export type TogetherInput =
   | { readonly kind: "write"; readonly values: readonly string[]; readonly expected: string | undefined };
 export type TogetherOutput =
   | { readonly kind: "values"; readonly values: readonly (string | undefined)[] }
-  | { readonly kind: "took"; readonly effect: boolean }
+  | { readonly kind: "conditional"; readonly isApplied: boolean }
   | { readonly kind: "rejected" };
 
 /** Written all or none, read as they are at one moment. */
@@ -103,7 +103,7 @@ const togetherModel: Model<readonly (string | undefined)[], TogetherInput, Toget
       return output.kind === "values" && output.values.join("|") === state.join("|") ? state : undefined;
     }
     const fits = input.expected === undefined || input.expected === state[0];
-    if (output?.kind === "took" && output.effect !== fits) return undefined;
+    if (output?.kind === "conditional" && output.isApplied !== fits) return undefined;
     return fits ? input.values : state;
   },
   key: (state) => state.join("|"),

@@ -400,8 +400,8 @@ export class Ledger {
 /** A result as text, to be compared. */
 function resultText(result: CommandResult): string {
   switch (result.kind) {
-    case "took":
-      return result.effect ? "took" : "took not";
+    case "conditional":
+      return result.isApplied ? "took" : "took not";
     case "stored":
     case "session":
       return `${result.kind} ${result.id}`;

@@ -269,7 +269,7 @@ export const kvOp = {
 /** True if the write took effect. Throws if the catalog refused it. */
 export function effectOf(result: CommandResult): boolean {
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });
-  return result.kind !== "took" || result.effect;
+  return result.kind !== "conditional" || result.isApplied;
 }
 
 function endOf({ id, lockDelay, behavior }: SessionOptions): Extract<KeyInput, { kind: "sessionEnd" }> {
@@ -280,7 +280,7 @@ function togetherOutput(input: TogetherInput, outcome: Outcome): TogetherOutput 
   if (outcome.kind === "refused") return { kind: "rejected" };
   if (outcome.kind !== "done" || outcome.result.kind !== "txn") return undefined;
   const { results, errors } = outcome.result;
-  if (input.kind === "write") return { kind: "took", effect: errors.length === 0 };
+  if (input.kind === "write") return { kind: "conditional", isApplied: errors.length === 0 };
   return { kind: "values", values: results.map((result) => (result.on === "kv" ? text(result.record.value) : undefined)) };
 }
 
@@ -306,7 +306,7 @@ function outputOf(outcome: Outcome): KeyOutput | undefined {
     }
     case "done":
       if (outcome.result.kind === "rejected") return { kind: "rejected" };
-      return { kind: "took", effect: effectOf(outcome.result) };
+      return { kind: "conditional", isApplied: effectOf(outcome.result) };
     case "refused":
       return { kind: "rejected" };
     case "lost":

@@ -269,7 +269,7 @@ export class Replica {
       const renew = (): Response => {
         const effect = this.#sessions.renew(session);
         if (effect) group.ledger.renewed(session, ttl, begun);
-        return { kind: "done", index: 0, result: { kind: "took", effect } };
+        return { kind: "done", index: 0, result: { kind: "conditional", isApplied: effect } };
       };
       if (this.driver.leaseValid()) reply(renew());
       else this.#respond(this.driver.readIndex(), reply, renew);

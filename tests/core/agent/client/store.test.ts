@@ -224,24 +224,27 @@ describe("a client agent's store", () => {
     const write = (command: Command) => settle(store.write(command));
     const kv = (op: Extract<Command, { kind: "kv" }>["op"]): Command => ({ kind: "kv", op, now: 0 });
     const value = utf8("x");
-    assert.deepEqual(await write(kv({ op: "set", key: "k", value, flags: 7 })), { kind: "took", effect: true });
+    assert.deepEqual(await write(kv({ op: "set", key: "k", value, flags: 7 })), { kind: "conditional", isApplied: true });
     const { modifyIndex } = served.catalog.evaluate<"kvGet">({ kind: "kvGet", key: "k" }).result ?? { modifyIndex: 0 };
-    assert.deepEqual(await write(kv({ op: "cas", key: "k", value, flags: 7, index: 1 })), { kind: "took", effect: false });
+    assert.deepEqual(await write(kv({ op: "cas", key: "k", value, flags: 7, index: 1 })), {
+      kind: "conditional",
+      isApplied: false,
+    });
     assert.deepEqual(await write(kv({ op: "cas", key: "k", value: utf8("y"), flags: 7, index: modifyIndex })), {
-      kind: "took",
-      effect: true,
+      kind: "conditional",
+      isApplied: true,
     });
     assert.deepEqual(await write(kv({ op: "acquire", key: "k", value, flags: 0, session: sessionId })), {
-      kind: "took",
-      effect: true,
+      kind: "conditional",
+      isApplied: true,
     });
     assert.deepEqual(await write(kv({ op: "release", key: "k", value, flags: 0, session: sessionId })), {
-      kind: "took",
-      effect: true,
+      kind: "conditional",
+      isApplied: true,
     });
-    assert.deepEqual(await write(kv({ op: "deleteCas", key: "k", index: 1 })), { kind: "took", effect: false });
-    assert.deepEqual(await write(kv({ op: "delete", key: "k" })), { kind: "took", effect: true });
-    assert.deepEqual(await write(kv({ op: "deleteTree", prefix: "a/" })), { kind: "took", effect: true });
+    assert.deepEqual(await write(kv({ op: "deleteCas", key: "k", index: 1 })), { kind: "conditional", isApplied: false });
+    assert.deepEqual(await write(kv({ op: "delete", key: "k" })), { kind: "conditional", isApplied: true });
+    assert.deepEqual(await write(kv({ op: "deleteTree", prefix: "a/" })), { kind: "conditional", isApplied: true });
     assert.equal(served.catalog.evaluate<"kvList">({ kind: "kvList", prefix: "a/" }).result.length, 0);
 
     const again = { ...registration, node: "n3", id: "", service: sidecar, checks: [check("c9", "web1-sidecar", "warning")] };
@@ -435,8 +438,8 @@ describe("the servers of a client agent", () => {
     await settle(store.read({ kind: "nodes" }, { consistency: "stale" }));
     servers.failed({ name: host, address: { host, port: 8300 } });
     assert.deepEqual(await settle(store.write({ kind: "kv", op: { op: "set", key: "w", value: utf8(""), flags: 0 }, now: 0 })), {
-      kind: "took",
-      effect: true,
+      kind: "conditional",
+      isApplied: true,
     });
     assert.ok(served.world.now - start < 1000);
   });
@@ -464,7 +467,7 @@ describe("the servers of a client agent", () => {
     const held = store.write({ kind: "kv", op: { op: "set", key: "w", value: utf8(""), flags: 0 }, now: 0 });
     await served.world.pass(3000);
     served.leading = true;
-    assert.deepEqual(await settle(held, 1000), { kind: "took", effect: true });
+    assert.deepEqual(await settle(held, 1000), { kind: "conditional", isApplied: true });
   });
 
   it("a client agent retries a read on another server after a closed connection, but not a write", async () => {

@@ -240,11 +240,11 @@ describe("the autopilot configuration in the catalog", () => {
     const set = (index: number, expected: number | undefined, minQuorum: number) =>
       catalog.apply(index, { kind: "autopilot", settings: { ...settings, minQuorum }, index: expected });
     assert.equal(catalog.autopilot, undefined);
-    assert.deepEqual(set(3, 2, 1), { kind: "took", effect: false });
-    assert.deepEqual(set(4, 0, 1), { kind: "took", effect: true });
-    assert.deepEqual(set(5, 0, 2), { kind: "took", effect: false });
-    assert.deepEqual(set(6, undefined, 3), { kind: "took", effect: true });
-    assert.deepEqual(set(7, 6, 4), { kind: "took", effect: true });
+    assert.deepEqual(set(3, 2, 1), { kind: "conditional", isApplied: false });
+    assert.deepEqual(set(4, 0, 1), { kind: "conditional", isApplied: true });
+    assert.deepEqual(set(5, 0, 2), { kind: "conditional", isApplied: false });
+    assert.deepEqual(set(6, undefined, 3), { kind: "conditional", isApplied: true });
+    assert.deepEqual(set(7, 6, 4), { kind: "conditional", isApplied: true });
     assert.deepEqual(catalog.autopilot, { ...settings, minQuorum: 4, createIndex: 4, modifyIndex: 7 });
   });
 

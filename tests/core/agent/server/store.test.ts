@@ -203,10 +203,8 @@ describe("a leader's renewal of a session", () => {
 describe("a write that reaches the leader through another server", () => {
   const op = { op: "acquire", key: "k", value: utf8("v"), flags: 0, session: "s" } as const;
 
-  it("the leader stamps a forwarded write with its own time, even if the follower's clock is ahead", async () => {
-    const clock = new VirtualClock();
-    const proposed: unknown[] = [];
-    const store = new ServerStore({
+  const leaderWith = (clock: VirtualClock, proposed: unknown[]) =>
+    new ServerStore({
       budget: { admit: (command: Command) => command },
       isNew: () => false,
       clock,
@@ -216,10 +214,15 @@ describe("a write that reaches the leader through another server", () => {
         isLeader: () => true,
         write: async (_command: Command, data: Uint8Array) => {
           proposed.push(decode(data));
-          return { kind: "took", effect: true };
+          return { kind: "conditional", isApplied: true };
         },
       } as unknown as ServerStoreOptions["raft"],
     } as unknown as ServerStoreOptions);
+
+  it("the leader stamps a forwarded write with its own time, even if the follower's clock is ahead", async () => {
+    const clock = new VirtualClock();
+    const proposed: unknown[] = [];
+    const store = leaderWith(clock, proposed);
     const ahead = clock.wall() + 3_600_000;
     await store.serve({ kind: "write", command: encode({ kind: "kv", op, now: ahead }) }, "follower");
     await store.serve({ kind: "write", command: encode({ kind: "tombstonesReap", index: 7 }) }, "follower");
@@ -232,13 +235,24 @@ describe("a write that reaches the leader through another server", () => {
     ]);
     assert.equal((proposed[2] as { readonly now: number }).now, clock.wall());
   });
+
+  it("the leader answers a forwarded check-and-set in the form that servers of 1.0.0-rc.1 read", async () => {
+    const store = leaderWith(new VirtualClock(), []);
+    const response = await store.serve({ kind: "write", command: encode({ kind: "kv", op, now: 0 }) }, "follower");
+    assert.deepEqual(response, { kind: "took", effect: true });
+    const large = encode({ kind: "kv", op: { ...op, value: new Uint8Array(unsplitBytesMax) }, now: 0 });
+    const responses: unknown[] = [];
+    for (const [number, piece] of splitIntoPieces(large).entries())
+      responses.push(await store.serve({ kind: "writePiece", id: 1, number, piece }, "follower"));
+    assert.deepEqual(responses.at(-1), response);
+  });
 });
 
 describe("a follower's write", () => {
   it("a follower forwards a write to the leader and returns its result", async () => {
     const follower = new Follower();
     follower.responses = [{ kind: "took", effect: true }];
-    assert.deepEqual(await follower.store.write(barrier), { kind: "took", effect: true });
+    assert.deepEqual(await follower.store.write(barrier), { kind: "conditional", isApplied: true });
     assert.deepEqual(follower.sent, [{ to: "leader", request: { kind: "write", command: encode(barrier) } }]);
   });
 
@@ -444,7 +458,7 @@ describe("a follower whose leader is deposed", () => {
     await settle();
     depose(follower, "successor");
     respond({ kind: "took", effect: true });
-    assert.deepEqual(await write, { kind: "took", effect: true });
+    assert.deepEqual(await write, { kind: "conditional", isApplied: true });
     assert.equal(follower.clock.pending, 0);
   });
 
