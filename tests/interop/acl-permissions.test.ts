@@ -1,17 +1,17 @@
-/** The table of permissions holds for Consul 1.8.7, for our server, and through our client. */
-import { aclConfig, type Fetch, managementSecret } from "../support/acl.ts";
+/**
+ * The table of permissions holds for Consul 1.8.7, and through our client agent, which resolves
+ * tokens and sends requests by RPC. tests/plugins/http/acl-permissions.test.ts runs it at a server.
+ */
+import { type Fetch, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
-import { type Row, readRows, Subject } from "../support/permission-table.ts";
+import { type Row, readRows, Subject, tableConfig } from "../support/permission-table.ts";
 import { RunningAgent } from "../support/program.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
-
-const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-const config = { connect: { enabled: true }, ...aclConfig, encrypt, node_name: "n1" };
 
 async function holds(fetch: Fetch, rows: readonly Row[]): Promise<void> {
   const subject = new Subject(fetch);
@@ -32,7 +32,7 @@ describe("the ACL permission table of the HTTP API", { concurrency: true }, () =
       args: [
         "-dev",
         "-node=n1",
-        `-encrypt=${encrypt}`,
+        `-encrypt=${tableConfig.encrypt}`,
         "-grpc-port=-1",
         "-log-level=info",
         `-hcl=disable_update_check = true ${acl}`,
@@ -46,15 +46,9 @@ describe("the ACL permission table of the HTTP API", { concurrency: true }, () =
     );
   });
 
-  it("a server allows and denies each HTTP request as the ACL permission table lists", async (test) => {
-    const server = await createAgent({ config });
-    test.after(() => server.stop());
-    await holds((path, init) => fetch(`${server.url}${path}`, init), readRows());
-  });
-
   it("a client agent allows and denies each non-keyring HTTP request as the ACL permission table lists", async (test) => {
-    const server = await createAgent({ config: { ...config, node_name: "s1" } });
-    const client = await createAgent({ config: { ...config, server: false, retry_join: [server.joinAddress] } });
+    const server = await createAgent({ config: { ...tableConfig, node_name: "s1" } });
+    const client = await createAgent({ config: { ...tableConfig, server: false, retry_join: [server.joinAddress] } });
     test.after(() => Promise.all([client.stop(), server.stop()]));
     await holds(
       client.fetch,

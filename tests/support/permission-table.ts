@@ -1,7 +1,7 @@
 /** Runs tests/cases/acl/permissions.txt, whose head explains the notation. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Fetch, managementSecret, tokenWith } from "./acl.ts";
+import { aclConfig, type Fetch, managementSecret, tokenWith } from "./acl.ts";
 import { waitFor } from "./wait-limit.ts";
 import { root } from "./system.ts";
 
@@ -12,6 +12,22 @@ export interface Row {
   /** Empty if Consul 1.8.7 answers as we do. */
   readonly ofConsul: readonly string[];
 }
+
+/** Makes a request. The names of its headers are in lower case. */
+export type Send = (request: {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}) => Promise<{ readonly status: number; readonly body: string }>;
+
+/** The configuration of the agent that the table describes. */
+export const tableConfig = {
+  ...aclConfig,
+  connect: { enabled: true },
+  encrypt: "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=",
+  node_name: "n1",
+};
 
 /** The names to which the rule of each token applies. */
 const subjects: Readonly<Record<string, readonly string[]>> = {
@@ -51,9 +67,17 @@ export function readRows(): readonly Row[] {
   });
 }
 
+export function sendWith(fetch: Fetch): Send {
+  return async ({ method, path, headers, body }) => {
+    const response = await fetch(path, { method, headers, body: body || null });
+    return { status: response.status, body: await response.text() };
+  };
+}
+
 /** An agent named n1 that denies by default, with a token for each kind of rule. */
 export class Subject {
   readonly #fetch: Fetch;
+  readonly #sendRequest: Send;
   readonly #secrets = new Map([
     ["anonymous", ""],
     ["unknown", "99999999-0000-0000-0000-000000000000"],
@@ -61,8 +85,9 @@ export class Subject {
   ]);
   #id = "";
 
-  constructor(fetch: Fetch) {
+  constructor(fetch: Fetch, send = sendWith(fetch)) {
     this.#fetch = fetch;
+    this.#sendRequest = send;
   }
 
   async prepare(): Promise<void> {
@@ -121,10 +146,9 @@ export class Subject {
     this.#id = /"(?:Accessor)?ID": ?"([^"]+)"/.exec(body)?.[1] ?? this.#id;
   }
 
-  async #send(line: string, secret: string): Promise<{ readonly status: number; readonly body: string }> {
+  #send(line: string, secret: string): ReturnType<Send> {
     const [method = "", path = "", ...body] = line.replace("$ID", this.#id).replace("$NEW", crypto.randomUUID()).split(" ");
-    const headers = { "X-Consul-Token": secret, "Accept-Encoding": "identity" };
-    const response = await this.#fetch(path, { method, headers, body: body.join(" ") || null });
-    return { status: response.status, body: await response.text() };
+    const headers = { "x-consul-token": secret, "accept-encoding": "identity" };
+    return this.#sendRequest({ method, path, headers, body: body.join(" ") });
   }
 }
