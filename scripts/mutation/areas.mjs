@@ -39,7 +39,14 @@ export const areas = {
       "core/api/local-access.ts",
       "plugins/acl/authorization.ts",
     ],
-    tests: ["core/acl/", "core/agent/acl/", "plugins/acl/", "http/acl-attacks", "http/agent-access", "http/borrowed-tokens"],
+    tests: [
+      "core/acl/",
+      ...["catalog-resolver", "commands", "intentions", "long-rules", "queries", "resolvers"].map(
+        (name) => `core/agent/acl/${name}`,
+      ),
+      ...["routing", "secret-map", "service-index", "sharing", "store"].map((name) => `core/agent/acl/${name}`),
+      ...["acl/advice", "http/acl-attacks", "http/acl-permissions"].map((name) => `plugins/${name}`),
+    ],
   },
   client: {
     sources: ["adapters/client"],

@@ -23,3 +23,6 @@ export async function tokenWith(fetch: Fetch, rules: string): Promise<string> {
   const { ID } = await put("/v1/acl/policy", { Name: `policy-${crypto.randomUUID()}`, Rules: rules });
   return (await put("/v1/acl/token", { Policies: [{ ID }] })).SecretID;
 }
+
+/** "key_prefix:a/:read node:n1:write" as HCL. */
+export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g, '$1 "$2" { policy = "$3" }\n');

@@ -4,6 +4,7 @@ import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { CacheBudget } from "../../../core/types/cache-budget.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
+import { singleTurnAclRulesLengthMax, tokenRulesCharactersMax } from "../../../core/types/work-limits.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -129,6 +130,7 @@ describe("RemoteResolver", () => {
     await clock.advance(ttl);
     const levels = await Promise.all([...Array.from({ length: 600 }, (_, at) => level(`guess-${at}`)), level()]);
     assert.deepEqual(levels.slice(-2), ["rate-limited", "read"]);
+    assert.equal(levels.indexOf("rate-limited"), 512);
   });
 
   it("RemoteResolver.watch reports a revoked token after its TTL and leaves no timer", async () => {
@@ -153,5 +155,75 @@ describe("RemoteResolver", () => {
         await settle();
         assert.equal(await level(), expected);
       }
+    });
+
+  it("RemoteResolver applies role_ttl to a token with roles, and no policy_ttl to one without policies", async () => {
+    const { clock, servers, resolver } = resolving({ policyTtl: 1, roleTtl: 5000 });
+    const grants = grantsWith([]);
+    servers.grants = { ...grants, roles: [{ ...grants.token, name: "ops" }] };
+    const caller = await resolver.resolve(secret);
+    await clock.advance(4999);
+    assert.equal(resolver.resolveNow(secret), caller);
+    await clock.advance(1);
+    assert.equal(resolver.resolveNow(secret), undefined);
+  });
+
+  it("RemoteResolver remembers an unknown secret for a second, and never asks for the hidden one", async () => {
+    const { clock, servers, level } = resolving();
+    for (const [pause, callCount] of [
+      [0, 1],
+      [999, 1],
+      [1, 2],
+    ] as const) {
+      await clock.advance(pause);
+      const levels = [await level("x".repeat(1024)), await level("<hidden>")];
+      assert.deepEqual([...levels, servers.callCount], ["permission-denied", "permission-denied", callCount]);
+    }
+  });
+
+  it("RemoteResolver applies the default policy for one TTL while the anonymous token is missing", async () => {
+    const { clock, resolver, level } = resolving({ defaultPolicy: "allow" });
+    assert.equal(await level("anonymous"), "write");
+    const caller = await resolver.resolve("anonymous");
+    const toldAt: number[] = [];
+    resolver.watch(caller, () => toldAt.push(clock.monotonic()));
+    resolver.watch(caller, () => toldAt.push(-1))();
+    await clock.advance(2 * ttl);
+    assert.deepEqual(toldAt, [ttl]);
+  });
+
+  it("RemoteResolver with extend-cache asks again only one TTL after a failure", async () => {
+    const { clock, servers, level } = resolving();
+    await level();
+    servers.failure = "connection-refused";
+    for (const pause of [ttl, ttl - 1]) {
+      await clock.advance(pause);
+      assert.deepEqual([await level(), servers.callCount], ["read", 2]);
+    }
+  });
+
+  it("RemoteResolver compiles long rules, and drops a token's old permissions if the new rules are too long", async () => {
+    const { servers, level } = resolving({ tokenTtl: 0 });
+    servers.grants = grantsWith(['operator = "write"', " ".repeat(singleTurnAclRulesLengthMax)]);
+    assert.equal(await level(), "write");
+    servers.grants = grantsWith([" ".repeat(tokenRulesCharactersMax + 1)]);
+    assert.equal(await level(), "permission-denied");
+    servers.failure = "connection-refused";
+    assert.equal(await level(), "permission-denied");
+  });
+
+  for (const [change, grants, delay] of [
+    ["other rules", grantsWith([]), 0],
+    ["another accessor", grantsWith(['operator = "read"'], { id: "u" }), 1000],
+  ] as const)
+    it(`RemoteResolver.watch reports within ${delay} ms that a request has fetched ${change}`, async () => {
+      const { clock, servers, resolver, level } = resolving({ tokenTtl: 1 });
+      let changes = 0;
+      resolver.watch(await resolver.resolve(secret), () => changes++);
+      servers.grants = grants;
+      await clock.advance(1);
+      await level();
+      await clock.advance(delay);
+      assert.equal(changes, 1);
     });
 });

@@ -1,11 +1,10 @@
 /** ACL enforcement through HTTP with its hot path, DNS and RPC, at each kind of agent. */
 import { Resolver } from "node:dns/promises";
 import type { ClusterMember } from "../../../../adapters/compose/cluster/cluster.ts";
-import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
+import { aclConfig, hcl, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
-import { hcl } from "./fixture.ts";
 
 async function send(member: ClusterMember, token: string, request: string, sent?: string) {
   const [method, path] = request.split(" ") as [string, string];

@@ -16,12 +16,14 @@ import { readCacheKey } from "../../../../core/api/read-key.ts";
 import type { WriteOptions } from "../../../../core/api/store.ts";
 import type { UnindexedAclRecord } from "../../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import type { Command, DeregisterCommand, TxnKvVerb, TxnOp, TxnVerb } from "../../../../core/catalog/model/commands.ts";
+import type { CheckFields, ServiceFields } from "../../../../core/catalog/model/records.ts";
 import { resultFromItems, type Query, type QueryKind } from "../../../../core/catalog/model/queries.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { CacheBudget } from "../../../../core/types/cache-budget.ts";
+import { hcl } from "../../../support/acl.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noLag } from "../../../support/current-server.ts";
@@ -34,6 +36,7 @@ export const set = (key: string, value = "v"): Command => ({
   op: { op: "set", key, value: utf8(value), flags: 0 },
   now: 0,
 });
+export const deleteTree = (prefix: string): Command => ({ kind: "kv", op: { op: "deleteTree", prefix }, now: 0 });
 export const kvOp = (verb: TxnKvVerb, key: string): TxnOp => ({
   on: "kv",
   verb,
@@ -43,8 +46,40 @@ export const kvOp = (verb: TxnKvVerb, key: string): TxnOp => ({
   index: 0,
   session: "",
 });
-/** "key_prefix:a/:read node:n1:write" as HCL. */
-export const hcl = (short: string): string => short.replace(/(\w+):(\S*):(\w+)/g, '$1 "$2" { policy = "$3" }\n');
+export const uuid = "10de0000-0000-0000-0000-000000000000";
+export const nodeOp = (verb: TxnVerb, node: string, id = ""): TxnOp => ({
+  on: "node",
+  verb,
+  node: { id, node, address: "10.0.0.1", datacenter: "", taggedAddresses: undefined, meta: undefined, modifyIndex: 0 },
+});
+export const serviceOp = (verb: TxnVerb, service: ServiceFields): TxnOp => ({
+  on: "service",
+  verb,
+  node: "n1",
+  service: { ...service, modifyIndex: 0 },
+});
+export const checkOp = (verb: TxnVerb, check: CheckFields): TxnOp => ({
+  on: "check",
+  verb,
+  node: "n1",
+  check: { ...check, modifyIndex: 0 },
+});
+export const deregistration = (node: string, more: Partial<DeregisterCommand> = {}): Command => ({
+  kind: "deregister",
+  node,
+  serviceId: undefined,
+  checkId: undefined,
+  now: 0,
+  ...more,
+});
+export function createSession(node: string, id = uuid): Command {
+  const checks = { nodeChecks: [], serviceChecks: undefined, checks: undefined };
+  return {
+    kind: "sessionCreate",
+    session: { id, name: "", node, lockDelay: 0, behavior: "release", ttl: "", ...checks },
+    now: 0,
+  };
+}
 
 export class Fixture {
   readonly clock = new VirtualClock();
@@ -54,7 +89,7 @@ export class Fixture {
   readonly store: ServerStore;
   readonly aclStore: AclStore;
   readonly acl: AclApi;
-  /** The tokens of the writes that went to another datacenter. */
+  /** The tokens of the requests that went to another datacenter. */
   readonly sent: (string | undefined)[] = [];
   /** These enter the log after the ACL layer's next decision, and ahead of its command. */
   readonly ahead: Command[] = [];
@@ -67,6 +102,7 @@ export class Fixture {
     const limits = { defaultWait: waitMillis, maxWait: waitMillis };
     this.shared = new QueryCache({ catalog, clock, limits, random: constantRandom(), meta: (index) => store.meta(index) });
     const leading = { isLeader: () => true, leaseValid: () => true, leader: () => "me", lastContact: () => 0 };
+    const send = async (_: unknown, { token }: WriteOptions) => this.sent.push(token);
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
       clock,
@@ -83,7 +119,14 @@ export class Fixture {
         write: async (command: Command) => this.apply(...this.ahead.splice(0), command),
       },
       sessions: { renew: () => true },
-      datacenters: { store: () => ({ write: (_: Command, { token }: WriteOptions) => this.sent.push(token) }) },
+      datacenters: {
+        store: () => ({
+          write: send,
+          read: send,
+          renewSession: send,
+          readShared: ({ options }: { options: WriteOptions }) => send("", options),
+        }),
+      },
     } as unknown as ServerStoreOptions);
     this.store = store;
     this.cacheBudget.start();
