@@ -226,4 +226,18 @@ describe("RemoteResolver", () => {
       await clock.advance(delay);
       assert.equal(changes, 1);
     });
+
+  it("RemoteResolver says why it cannot check a token, and which token still works", async () => {
+    const { servers, resolver } = resolving();
+    servers.failure = "connection-refused";
+    await assert.rejects(resolver.resolve(secret), /Permission denied: cannot check the token \(down\).*agent_recovery/);
+  });
+
+  it("RemoteResolver stops serving a cached token when it expires", async () => {
+    const { clock, servers, resolver } = resolving();
+    servers.grants = grantsWith([], { expires: clock.wall() + 1 });
+    await resolver.resolve(secret);
+    await clock.advance(1);
+    assert.equal(resolver.resolveNow(secret), undefined);
+  });
 });

@@ -170,4 +170,17 @@ describe("the permissions of commands", () => {
     assert.match(await outcomeOf(fixture, onN1({ service: serviceFields("web") })), /"rejected"/);
     assert.equal(attempts, 16);
   });
+
+  it("a node's owner overwrites a change that enters the log just ahead of its unchanged registration", async () => {
+    const fixture = fixtureWith(n1, db);
+    fixture.ahead.push(registration("n1", { id: uuid, address: "10.9.9.9" }));
+    await outcomeOf(fixture, registration("n1", { id: uuid, checks: [failing] }));
+    assert.equal(fixture.catalog.rows.node("n1")?.address, registration("n1").address);
+  });
+
+  it("a check belongs to the present name of its service", async () => {
+    const fixture = fixtureWith(db);
+    fixture.apply(onN1({ service: serviceFields("web", { id: "db1" }) }));
+    assert.match(await outcomeOf(fixture, deregistration("n1", { checkId: "up" })), /lacks permission/);
+  });
 });

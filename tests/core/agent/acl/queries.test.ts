@@ -341,4 +341,57 @@ describe("requests to AclStore", () => {
     assert.equal(fixture.aclStore.sharedNow(fixture.keyOf(keys), "default", "u")?.rendered, rendered);
     await assert.rejects(read(fixture, { kind: "nodes", filter: "(" }), { code: "rejected" });
   });
+
+  it("a request without a token is anonymous", async () => {
+    await assert.rejects(fixtureWith().aclStore.write(set("a")), /anonymous token lacks/);
+  });
+
+  it("a server without a leader answers stale reads under ACLs", async () => {
+    const fixture = fixtureWith("key:a/1:read");
+    fixture.store.isFresh = (consistency) => consistency === "stale";
+    fixture.store.fresh = async (consistency) => assert.equal(consistency, "stale");
+    const { rendered } = await fixture.aclStore.readShared({ ...shared, options: { ...asT, consistency: "stale" } });
+    assert.equal(fixture.aclStore.sharedNow(shared.key, "stale", "t")?.rendered, rendered);
+  });
+
+  it("enable_key_list_policy leaves the keys of a transaction and the changes of nodes visible", async () => {
+    const fixture = new Fixture({ demandsKeyList: true });
+    fixture.grant("t", `key:a/1:read ${n1}`);
+    fixture.apply(set("a/1"), registration("n1"));
+    assert.match(await textOf(fixture, txnRead(kvOp("get", "a/1"))), /a\/1/);
+    assert.match(await textOf(fixture, { kind: "changes" }), /n1/);
+  });
+
+  it("outages are shown only to readers of their service, whose index moves when one is removed", async () => {
+    const fixture = fixtureWith("service:api:read");
+    for (const serviceId of ["api", "bank"]) {
+      fixture.apply(
+        registration("n3", { service: serviceFields(serviceId) }),
+        deregistration("n3", { serviceId, recordsOutage: true, cause: "reaped" }),
+      );
+    }
+    assert.deepEqual((await textOf(fixture, { kind: "outages" })).match(/api|bank/g), ["api"]);
+    fixture.apply(deregistration("", { outageOf: "api" }));
+    assert.equal((await read(fixture.peer(), { kind: "outages" })).meta.index, fixture.catalog.lastIndex);
+  });
+
+  it("ACL-filtered queries with long names each keep their own index", async () => {
+    const fixture = fixtureWith("key:a/1:read");
+    const long = (end: string) => ({ ...keys, prefix: end, separator: "/".repeat(300) });
+    fixture.apply(deleteTree("a/1"));
+    assert.ok((await read(fixture, long("a"))).meta.index > (await read(fixture, long("b"))).meta.index);
+  });
+
+  it("tokens with different permissions share the encoding of each equal list, up to 8 MiB", async () => {
+    const fixture = fixtureWith(n1, web);
+    fixture.grant("u", `${n1} ${web} key:a:read`);
+    for (const kind of ["nodes", "serviceChecks", "checksInState"])
+      for (const excess of [0, 1]) {
+        const query = { kind, service: "web", state: "any" } as Query;
+        const request = { key: kind + excess, query, render: () => ({ bytes: 8 * 1024 * 1024 + excess }) };
+        const readAs = async (token: string) =>
+          (await fixture.aclStore.readShared<QueryKind, object>({ ...request, options: { ...asT, token } })).rendered;
+        assert.equal((await readAs("t")) === (await readAs("u")), excess === 0, kind);
+      }
+  });
 });

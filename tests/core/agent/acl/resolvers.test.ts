@@ -7,9 +7,13 @@ import { serverResolver } from "../../../../core/agent/acl/secondary-resolver.ts
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { noLeader } from "../../../../core/types/errors.ts";
-import { aclIdentityCharacterCost, singleTurnAclRulesLengthMax } from "../../../../core/types/work-limits.ts";
+import {
+  aclIdentityCharacterCost,
+  singleTurnAclRulesLengthMax,
+  tokenRulesCharactersMax,
+} from "../../../../core/types/work-limits.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
-import { linksTo, putPolicy, putRole, putToken } from "../../../support/acl-records.ts";
+import { linksTo, putPolicy, putRole, putToken, tokenOf } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { crypto, Fixture } from "./fixture.ts";
@@ -77,6 +81,7 @@ describe("the resolver of a server", () => {
         [caller, undefined],
       );
       await assert.rejects(resolver.resolve("secret-t", undefined, "default"), { code: "no-leader" });
+      assert.deepEqual(state.waits, ["default"]);
     });
 
   it("a server waits for its catalog only while there is a leader, and then falls back on what it has", async () => {
@@ -111,6 +116,19 @@ describe("the resolver of a server", () => {
       ids.add((await fixture.acl.resolve(secret)).authorizer.id);
     }
     assert.equal(ids.size, 6);
+  });
+
+  it("a token's rules may have exactly the maximum length", async () => {
+    const fixture = new Fixture();
+    fixture.grant("t", "");
+    fixture.apply(putPolicy("t", { rules: " ".repeat(tokenRulesCharactersMax) }));
+    assert.equal((await fixture.acl.resolve("t")).accessor, "id-t");
+  });
+
+  it("an unknown secret is only reported as not found once ACLs are bootstrapped", async () => {
+    const fixture = new Fixture();
+    fixture.apply({ kind: "aclBootstrap", token: tokenOf("first"), resetIndex: 0 });
+    await assert.rejects(fixture.acl.resolve("guess"), { code: "permission-denied", message: "ACL not found" });
   });
 
   it("policies, identities and legacy rules together decide whether a token is compiled in turns", async () => {

@@ -16,4 +16,14 @@ describe("TokenSecretCache", () => {
       assert.deepEqual([map.get(secret), map.get(twin)], [undefined, 2]);
     });
   }
+
+  it("TokenSecretCache remembers secrets of up to 1,024 characters, and a longer one evicts none", () => {
+    const map = new TokenSecretCache<number>({ randomBytes: (length) => new Uint8Array(length) }, 1);
+    const secrets = [1024, 1025].map((length) => "x".repeat(length));
+    for (const secret of secrets) map.set(secret, secret.length);
+    assert.deepEqual(
+      secrets.map((secret) => map.get(secret)),
+      [1024, undefined],
+    );
+  });
 });
