@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createSite } from "../adapters/fetch/suite.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
-import { root, run, temporaryFolder, toolModules } from "../support/system.ts";
+import { root, run, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 
 const tools = toolModules("test-runners");
@@ -69,7 +69,7 @@ const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: fa
 (async () => {
   const body = "x".repeat(1e6);
   for (let round = 0; round < 3; round++) {
-    assert.equal((await axios.post("http://web/", body.slice(0, 1e5))).data.length, 1e5);
+    assert.equal((await axios.post("http://web/", body)).data.length, body.length);
     assert.equal((await axios.get("http://web/routed", { headers: { Via: "me" } })).data, "other /routed me");
     assert.equal((await axios.get("http://absent/mocked")).data, "mock");
     assert.equal((await consul.fetch("http://web/", { method: "POST", body }).then((response) => response.text())).length, body.length);
@@ -94,6 +94,17 @@ describe("the client in the tests of its users", () => {
     const { code, stderr } = await run(process.execPath, [join(tools, "jest/bin/jest.js")], { cwd, env });
     assert.equal(code, 0, stderr);
     assert.match(stderr, /5 passed, 5 total/);
+  });
+
+  it("Jest finds no open handle after it has loaded the client", async () => {
+    const folder = temporaryFolder();
+    writeFileSync(join(folder, "package.json"), "{}");
+    const entry = JSON.stringify(join(cwd, "node_modules/proconsul/fetch.js"));
+    writeFileSync(join(folder, "load.test.js"), `const client = require(${entry}); test("loads", () => void client);`);
+    const command = [join(tools, "jest/bin/jest.js"), "--detectOpenHandles"];
+    const { code, stdout, stderr } = await run(process.execPath, command, { cwd: folder, env: { TMPDIR: temporaryFolder() } });
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stdout + stderr, /open handle/);
   });
 
   for (const [name, setUp] of Object.entries(mocks))
