@@ -126,7 +126,7 @@ describe("the permissions of commands", () => {
       restoreDiscard lockDelaysEnd tombstonesReap caCreate caReplace barrier configEntryPut configEntryDelete intentionPut`;
     const { aclStore } = fixtureWith('acl = "write"');
     for (const kind of kinds.split(/\s+/)) {
-      const command = { kind, leadership: {}, isCopy: true, mode: "copy" } as Command;
+      const command = { kind, leadership: {}, isCopy: true, mode: "copy" } as unknown as Command;
       await assert.rejects(aclStore.write(command, { token: "t" }), {
         code: "permission-denied",
         message: /internal to servers/,

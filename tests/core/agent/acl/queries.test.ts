@@ -1,4 +1,4 @@
-/** What each query demands, what it shows, and which changes move its index. */
+/** The permissions of each query, its visible rows, and the changes that move its index. */
 import { anonymousToken } from "../../../../core/acl/acl.ts";
 import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
@@ -98,9 +98,9 @@ describe("the permissions of queries", () => {
 
   it("tokens, auth methods and prepared queries show their secrets only with acl:write", async () => {
     const fixture = fixtureWith();
-    const { record } = putAuthMethod("m") as { record: object };
+    const method = putAuthMethod("m") as Extract<Command, { kind: "aclPut"; table: "authMethods" }>;
     const config = { serviceaccountJWT: "SECRET", ServiceAccountJWTs: "open", NoServiceAccountJWT: "open" };
-    fixture.apply({ ...putAuthMethod("m"), record: { ...record, config } } as Command, putQuery("r", { token: "SECRET" }));
+    fixture.apply({ ...method, record: { ...method.record, config } }, putQuery("r", { token: "SECRET" }));
     fixture.apply(putToken("m", { secret: "SECRET", secretHash: "SECRET" }), putToken("old", { expires: 1 }));
     for (const level of ["write", "read"]) {
       fixture.grant("t", `acl = "${level}" query_prefix::read`);
