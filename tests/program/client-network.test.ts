@@ -73,7 +73,7 @@ for (const runtime of ["node", "bun", "deno"] as const)
       const source = `for (const address of ${JSON.stringify(addresses)})
         console.log(await createClient({ address, token: "secret", timeout: "3m" }).request("/a").catch(({ code }) => code));`;
       const env = { ...proxyVariables(proxy.port), NO_PROXY: "0.0.0.0/8", NODE_EXTRA_CA_CERTS: write("ca.pem", authority.ca) };
-      const output = await outputOf("client-mesh.mjs", source, env, ["--allow-env", "--allow-read", "--allow-sys=ca"]);
+      const output = await outputOf("client-mesh.mjs", source, env, ["--allow-env", "--allow-read", "--allow-sys"]);
       assert.deepEqual(output.split("\n"), ["direct", "direct", "proxy", "tunnel", "unavailable"]);
       assert.deepEqual(seen, [
         "GET http://agent.invalid:6000/a secret Basic bWU6cHc=",

@@ -347,12 +347,11 @@ describe("the graceful shutdown of the client", () => {
     assert.deepEqual((await program.listed(1))[0]!.meta, { scheme: "https" });
   });
 
-  it("register() finds the server of an Express app that listens already, or rejects on Bun", async () => {
+  it("register() finds the server of an Express app that listens already", async () => {
     const program = start(`${express}
       const running = server.listen(0, "127.0.0.1");
       await consul.register(server, { name }).catch(({ code }) => console.log(code));
       console.log("port", running.address().port);`);
-    if (runtime === "bun") return assert.match(await program.said("port"), /^invalid/);
     const { port } = (await program.listed(1))[0]!;
     assert.equal(await program.said("port"), `port ${port}\n`);
   });

@@ -42,7 +42,7 @@ diagnostics?.subscribe("fastify.initialization", (message) => {
   const { fastify } = message as { readonly fastify: AnyServer };
   fastifyApps.set(fastify.server!, fastify);
 });
-/** Bun does not publish its servers, and one may have started before this module was loaded. */
+/** Bun 1.4 does not publish its servers, and one may have started before this module loaded. */
 const mayHaveMissedServers = !diagnostics || "Bun" in globalThis || hasTcpServer();
 
 function hasTcpServer(): boolean {
