@@ -10,8 +10,10 @@ export interface Platform {
   readonly moduleUrl: string;
   /** Resolves to undefined if the port is taken, or if the process may not bind one. */
   bindLoopbackPort(port: number): Promise<BoundPort | undefined>;
+  /** Whether the process that had bound the port in a UID has ended. `own` may have it by now. */
+  hasEnded(port: string | undefined, own: { readonly loopbackPort: number | undefined }): Promise<boolean>;
   /** Differs between machines, and between containers with their own network. Empty if unknown. */
   networkId(): string;
-  /** Excludes the other processes of this network. Resolves to undefined if it cannot. */
-  lockInstanceId(id: string): Promise<BoundPort | undefined>;
+  /** Excludes the other processes of this network. Resolves to undefined if it cannot in time. */
+  lockInstanceId(id: string, signal?: AbortSignal, ttl?: number): Promise<BoundPort | undefined>;
 }

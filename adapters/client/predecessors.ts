@@ -3,7 +3,7 @@ import { type Definition, processTag } from "./definition.ts";
 import type { ConsulError } from "./errors.ts";
 import type { Platform } from "./platform.ts";
 import { singleton } from "./singleton.ts";
-import { pathTo, type Transport } from "./transport.ts";
+import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
 
 /** Has the tag of the process, a serial number, the loopback port and the network's ID. */
 const uidPattern = /proconsul\((\w+),\d+,(\d*),(\w*)\)$/;
@@ -37,6 +37,11 @@ interface SearchResult {
   readonly predecessors: readonly AgentInstance[];
   /** Of the new registration's ID. Also true if the agent does not say. */
   readonly mayBeInMaintenance: boolean;
+}
+
+export interface Ownership {
+  readonly owner?: "self" | "other";
+  readonly mayBeInMaintenance?: boolean;
 }
 
 type Checks = Record<string, { readonly Notes: string; readonly Output: string; readonly ServiceID: string }>;
@@ -117,37 +122,30 @@ async function findAt(
     const isReloaded = tag !== processTag && identity.platform && running?.platform?.moduleUrl === identity.platform.moduleUrl;
     const isReplaced = running
       ? isSameId || (isEqual && isReloaded)
-      : isCandidate && (await hasEnded(Number(loopbackPort), identity));
+      : isCandidate && (await identity.platform?.hasEnded(loopbackPort, identity));
     if (isReplaced) predecessors.push({ agent, id, uid, hasChosenId });
   }
   return { predecessors, mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${own.id}`)) };
 }
 
-/** Tells whose instance has an ID. There is no `owner` if that is dead, gone or unknown. */
+/** Tells whose instance has an ID. There is no `owner` if that is dead or gone. */
 export async function findOwnership(
   transport: Transport,
   agent: string,
   id: string,
   identity: RegistrationIdentity,
-): Promise<{ readonly owner?: "self" | "other"; readonly mayBeInMaintenance?: boolean }> {
-  const checks = (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {}).catch(() => undefined))?.body;
-  const check = checks && findCheck(checks, `service:${id}`);
+  options: RequestOptions,
+): Promise<Ownership> {
+  const checks = (await transport.sendTo<Checks>(agent, "/v1/agent/checks", options)).body;
+  const check = findCheck(checks, `service:${id}`);
   if (!check) return { mayBeInMaintenance: true };
   const [uid, , loopbackPort, network] = uidPattern.exec(check.Notes) ?? [];
   if (uid === identity.uid) return { owner: "self" };
   // Only missing heartbeats show the end of a process in another network.
   const isSameNetwork = network && network === identity.network;
-  if (check.Output.startsWith("TTL expired") || (isSameNetwork && (await hasEnded(Number(loopbackPort), identity))))
+  if (check.Output.startsWith("TTL expired") || (isSameNetwork && (await identity.platform?.hasEnded(loopbackPort, identity))))
     return { mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${id}`)) };
   return { owner: "other" };
-}
-
-/** Whether the process that had bound this loopback port has ended. */
-async function hasEnded(port: number, { loopbackPort, platform }: RegistrationIdentity): Promise<boolean> {
-  if (!port) return false;
-  const bound = await platform?.bindLoopbackPort(port);
-  bound?.close();
-  return bound !== undefined || port === loopbackPort;
 }
 
 /** Our agent has one check for all spellings of an ID. Consul's has one for each. */

@@ -8,6 +8,7 @@ import {
   findOwnership,
   findPredecessors,
   type AgentInstance,
+  type Ownership,
   type RegistrationIdentity,
   removeInstance,
   stopPredecessor,
@@ -18,6 +19,8 @@ import { pause } from "./waiting.ts";
 import { watch } from "./watch.ts";
 
 const reportsPerTtl = 3;
+/** The share of the TTL for which a heartbeat reads the owner, so that its update is in time. */
+const ownerReadShare = 0.25;
 
 export interface Registration {
   readonly id: string;
@@ -39,9 +42,9 @@ export async function register(
 ): Promise<Registration> {
   const definition = parseRegistration(options);
   const { name, id, ttl, check } = definition;
-  const instance = new RegisteredInstance(transport, definition, lifecycle.platform);
   const reporting = new AbortController();
   const { signal } = reporting;
+  const instance = new RegisteredInstance(transport, definition, lifecycle.platform, signal);
   let leaving: Promise<void> | undefined;
   let inFlight: Promise<unknown> | undefined;
 
@@ -96,15 +99,19 @@ class RegisteredInstance {
   readonly #transport: Transport;
   readonly #definition: Definition;
   readonly #platform: Platform | undefined;
+  /** Aborts when the reports end. The removal then need not wait for the lock a second time. */
+  readonly #signal: AbortSignal;
+  #lastOwner: "self" | "other" = "self";
   #identity: RegistrationIdentity | undefined;
   /** The agent that has the instance. */
   #currentAgent = "";
   #registeredToken: string | undefined;
 
-  constructor(transport: Transport, definition: Definition, platform: Platform | undefined) {
+  constructor(transport: Transport, definition: Definition, platform: Platform | undefined, signal: AbortSignal) {
     this.#transport = transport;
     this.#definition = definition;
     this.#platform = platform;
+    this.#signal = signal;
   }
 
   /** Registers before it removes predecessors, so that the service is never without an instance. */
@@ -113,15 +120,15 @@ class RegisteredInstance {
     const { id, hasChosenId, manualChecks } = this.#definition;
     const identity = await createIdentity(this.#platform, onReplaced);
     this.#identity = identity;
+    // Another worker may be removing the predecessor that had this ID.
+    const lock = hasChosenId ? await this.#platform?.lockInstanceId(id, this.#signal) : undefined;
     const predecessors = await this.#atAgent(async (agent) => {
       const { predecessors, mayBeInMaintenance } = await findPredecessors(transport, agent, this.#definition, identity);
-      // Another worker may be removing the predecessor that had this ID.
-      const lock = hasChosenId ? await this.#platform?.lockInstanceId(id) : undefined;
       // The further checks of a predecessor with this ID would stay for ever. Maintenance mode is a
       // check, too, and only an operator may end it.
-      await this.#announce(agent, health, hasChosenId && !mayBeInMaintenance).finally(lock?.close);
+      await this.#announce(agent, health, hasChosenId && !mayBeInMaintenance);
       return predecessors;
-    });
+    }).finally(lock?.close);
     const replace = async (predecessor: AgentInstance): Promise<void> => {
       await stopPredecessor(predecessor);
       if (predecessor.id !== id || predecessor.agent !== this.#currentAgent)
@@ -136,12 +143,17 @@ class RegisteredInstance {
 
   /** Another process may have taken over a chosen ID. It must not get this one's health. */
   async report(health: Health): Promise<void> {
-    const { id, hasChosenId } = this.#definition;
+    const { id, hasChosenId, ttl } = this.#definition;
     if (!hasChosenId) return this.#heartbeat(health);
-    const lock = await this.#platform?.lockInstanceId(id);
+    const signal = this.#signal;
+    const timeout = Math.min(this.#transport.timeout, ttl * ownerReadShare);
+    const lock = await this.#platform?.lockInstanceId(id, signal, ttl);
     try {
-      const { owner, mayBeInMaintenance } = await findOwnership(this.#transport, this.#currentAgent, id, this.#identity!);
-      if (owner === "other") return;
+      const reading = findOwnership(this.#transport, this.#currentAgent, id, this.#identity!, { signal, timeout });
+      // If the agent is down, the owner's update fails as well, and that starts the failover.
+      const { owner, mayBeInMaintenance } = await reading.catch((): Ownership => ({ owner: this.#lastOwner }));
+      this.#lastOwner = owner ?? "self";
+      if (owner === "other" || signal.aborted) return;
       if (!owner)
         await this.#atAgent((agent) => this.#announce(agent, health, !mayBeInMaintenance && agent === this.#currentAgent));
       await this.#heartbeat(health);

@@ -67,7 +67,9 @@ await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezv
 await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
-await build({ ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define });
+const portableClient = { ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define };
+// A comment that names the map would count towards the client's 10 KB.
+await build({ ...portableClient, sourcemap: "external" });
 const { metafile } = await build({
   ...common,
   ...sourceMaps,
@@ -91,12 +93,8 @@ const commonJs = {
   lineLimit: 200,
   banner: { js: '"use strict";' },
 };
-await build({
-  ...portable,
-  ...commonJs,
-  entryPoints: ["client", "fetch"].map((name) => join(outdir, `${name}.mjs`)),
-  minify: true,
-});
+await build({ ...portableClient, ...commonJs });
+await build({ ...portable, ...commonJs, entryPoints: [join(outdir, "fetch.mjs")], minify: true });
 await build({
   ...portable,
   ...commonJs,

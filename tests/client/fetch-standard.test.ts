@@ -61,8 +61,7 @@ describe("consul.fetch and the Fetch standard", () => {
     const [first, second, outside] = ports.map((port) => `http://127.0.0.1:${port}/`);
     for (const { fetch } of [site.consul, portable]) {
       const follow = async (to?: string) => (await fetch(`http://in/?${to}`, { headers, requestTimeout: "1000h" })).text();
-      for (const to of ["//HOST/", "http://IN:80/", "http://in:8080/", first, first, second, second])
-        assert.equal(await follow(to), "abc", to);
+      for (const to of ["//HOST/", "http://IN:80/", first, first, second, second]) assert.equal(await follow(to), "abc", to);
       assert.equal(await follow(outside), "");
       for (const to of ["loop", "file:///etc/passwd", "http://HOST@localhost/"]) await assert.rejects(follow(to), TypeError);
       await assert.rejects(fetch("http://in/?/", { redirect: "error" }), TypeError);
@@ -107,6 +106,14 @@ describe("consul.fetch and the Fetch standard", () => {
   it("a redirect to HTTPS by an instance with TLS keeps its scheme when it is rewritten", () => {
     const picked = { service: "web", security: "tls", endpoint: { host: "10.0.0.1:8443", port: 8443 } };
     assert.equal(rewriteLocation("https://10.0.0.1:8443/a", serviceUrlOf("http://web/"), picked as never), "https://web/a");
+  });
+
+  it("a redirect to another port of the service's name leaves a service without mutual TLS", () => {
+    for (const security of ["none", "tls"]) {
+      const picked = { service: "web", security, endpoint: { host: "10.0.0.1:81", port: 81 } };
+      const rewrite = (port: number) => rewriteLocation(`http://web:${port}/`, serviceUrlOf("http://web/"), picked as never);
+      assert.deepEqual([80, 81, 82].map(rewrite), ["http://web/", "http://web/", "http://web:82/"]);
+    }
   });
 
   it("a dispatcher follows a redirect that is built from Host, with its credentials", async () => {

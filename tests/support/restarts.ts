@@ -108,7 +108,7 @@ export function testRestarts(address: () => string, management?: string): void {
     it(`a registration reports nothing while a process of ${place} has its ID, and returns after that crashes`, async (test) => {
       const { name, admin, start, statuses } = await openService(test);
       const port = async () => (await admin.request<{ Port: number }>(`/v1/agent/service/${name}`)).Port;
-      const first = await start("passing", { id: name, ttl: "600ms", logsChecks: true });
+      const first = await start("passing", { id: name, ttl: "3s", logsChecks: true });
       const second = await start("critical", { id: name, port: 81, checks: [{ id: `${name}-further`, ttl: "1h" }], ...options });
       const countChecks = async () => first.output().split("checked").length;
       const before = await countChecks();

@@ -60,7 +60,7 @@ export class Discovery {
       path: pathTo(`/v1/health/${list}/`, Service),
       query: { dc: Datacenter, filter: Subset?.Filter || undefined },
       shape(rows, previous) {
-        const identity = list === "connect" ? chooseIdentity(rows, Service, previous?.identity) : undefined;
+        const identity = list === "connect" ? (previous?.identity ?? chooseIdentity(rows, Service)) : undefined;
         // Gateways and other spellings have no certificate for the name.
         const fits = ({ Service }: Row) => (list === "connect" ? identityOf(Service) === identity : !Service.Connect?.Native);
         return {
@@ -122,10 +122,10 @@ function lacksConnect(error: unknown): boolean {
 
 /**
  * The catalog ignores case, but in Consul each spelling of a certificate can have another owner. So
- * only the caller's spelling counts, or the lower case of a URL's host if no instance has had that.
+ * only the caller's spelling counts, or the lower case of a URL's host if no instance has that.
+ * The first choice stays, so that a later registration cannot change whom a client trusts.
  */
-function chooseIdentity(rows: readonly Row[], name: string, previous: string | undefined): string | undefined {
-  if (previous === name) return name;
+function chooseIdentity(rows: readonly Row[], name: string): string | undefined {
   return [name, foldCase(name)].find((spelling) => rows.some(({ Service }) => identityOf(Service) === spelling));
 }
 

@@ -39,8 +39,8 @@ export function rewriteLocation(location: string, url: ServiceUrl, picked: PickR
   if (isHttps && picked.security === "none") return names.some(isNamed) ? `https://${names[0]}${rest}` : location;
   // The scheme of the call stays, because a server behind a sidecar does not know of TLS.
   // Nor does it know the sidecar's port, so it names its own.
-  const port = /:\d+$/.exec(authority)?.[0] ?? "";
-  const aliases = [picked.endpoint.host, host, ...names.map((name) => name + port)];
+  const port = picked.security === "mutual-tls" ? (/:\d+$/.exec(authority)?.[0] ?? "") : `:${picked.endpoint.port}`;
+  const aliases = [picked.endpoint.host, host, ...names, ...names.map((name) => name + port)];
   if (!aliases.some(isNamed)) return location;
   // The next instance of a service with HTTPS must not be one without.
   return (isHttps && picked.security === "tls" ? `https://${names[0]}` : url.origin) + rest;

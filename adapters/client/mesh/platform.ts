@@ -19,12 +19,21 @@ const networkIdLength = 12;
 /** The dynamic ports of RFC 6335, which no service may count on. */
 const lockPorts = { first: 49_152, count: 16_384 };
 /** Any program may have the port of a lock, and never free it. */
-const lockAttemptsMax = 100;
+const lockWaitMax = 2000;
+/** The share of its TTL for which a heartbeat waits at most. */
+const lockWaitShare = 0.1;
 const lockRetryDelay = 20;
 
 export const platform: Platform = {
   moduleUrl: import.meta.url,
   bindLoopbackPort: (port) => bind(port).catch(() => undefined),
+  async hasEnded(text, own) {
+    const port = Number(text);
+    if (!port) return false;
+    const bound = await this.bindLoopbackPort(port);
+    bound?.close();
+    return bound !== undefined || port === own.loopbackPort;
+  },
   networkId,
   lockInstanceId,
 };
@@ -44,15 +53,16 @@ async function bind(port: number): Promise<BoundPort | undefined> {
   });
 }
 
-async function lockInstanceId(id: string): Promise<BoundPort | undefined> {
-  for (let attempt = 0; attempt < lockAttemptsMax; attempt++) {
+async function lockInstanceId(id: string, signal?: AbortSignal, ttl = Infinity): Promise<BoundPort | undefined> {
+  const deadline = performance.now() + Math.min(ttl * lockWaitShare, lockWaitMax);
+  do {
     try {
       return await bind(lockPorts.first + (hashOf(foldCase(id)).readUInt16BE() % lockPorts.count));
     } catch (error) {
       if (Object(error).code !== "EADDRINUSE") break;
       await pause(lockRetryDelay);
     }
-  }
+  } while (performance.now() < deadline && !signal?.aborted);
   return undefined;
 }
 

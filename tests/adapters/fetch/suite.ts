@@ -83,6 +83,8 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     using site = createSite(address, { as: "web" });
     await using _lower = await serve("spelt", () => new Response("lower"), options);
     await using upper = await serve("SPELT", () => new Response("upper"), options);
+    // The first list of instances decides which spelling the client trusts.
+    for await (const rows of site.consul.watch<object[]>("/v1/health/connect/spelt")) if (rows.length === 2) break;
     await site.reaches("http://SPELT/", "upper");
     await site.list("spelt", "impostor", upper.port, { Connect: { Native: true } });
     for (const name of ["Spelt", "spelt"]) assert.deepEqual(await site.count(`http://${name}/`, 6), { lower: 6 });
