@@ -13,7 +13,7 @@ const openingMax = 2_000;
 export function closeDebuggerAtSignal(): void {
   process.on("SIGUSR1", () => {
     if (!isGranted({ name: "sys", kind: "inspector" }))
-      return console.error("consul: cannot close the debugger that Deno opens at SIGUSR1. Restart with --allow-sys=inspector");
+      return console.error("consul: cannot close the debugger that Deno opens at SIGUSR1. Restart with --allow-sys");
     const until = performance.now() + openingMax;
     const timer = setInterval(() => {
       const isOpen = inspector().url() !== undefined;
