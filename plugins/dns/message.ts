@@ -133,15 +133,16 @@ function readLabels(packet: Bytes, labels: string[]): number {
   }
 }
 
-/** Reads the last OPT record after the question. */
+/** Reads the last OPT record of the additional section. Others do not count (RFC 6891, 6.1.1). */
 function readEdns(packet: Bytes, from: number): Edns | undefined | "malformed" {
   if (from === packet.length) return undefined;
-  const counts = readUint16(packet, 6) + readUint16(packet, 8) + readUint16(packet, 10);
+  const additionals = readUint16(packet, 10);
+  const counts = readUint16(packet, 6) + readUint16(packet, 8) + additionals;
   if (counts === 0) return undefined;
   // The common case is handled without `dns-packet`: one OPT record and nothing else.
   if (
     counts === 1 &&
-    readUint16(packet, 10) === 1 &&
+    additionals === 1 &&
     from + 11 <= packet.length &&
     packet[from] === 0 &&
     readUint16(packet, from + 1) === recordTypes.OPT
@@ -164,7 +165,7 @@ function readEdns(packet: Bytes, from: number): Edns | undefined | "malformed" {
         const found =
           packet[at] === 0 ? readOptions(packet, udpPayloadSize, at + 11, end) : { size: udpPayloadSize, subnet: undefined };
         if (found === "malformed") return found;
-        edns = found;
+        if (left <= additionals) edns = found;
       }
       at = end;
     }

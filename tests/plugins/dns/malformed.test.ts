@@ -137,6 +137,8 @@ describe("the records after a DNS question", () => {
     ["another record after OPT", two, opt(v4) + address, echoed],
     ["an answer before OPT", "0001 0000 0001", address + opt(), opt()],
     ["an authority record before OPT", "0000 0001 0001", address + opt(), opt()],
+    ["OPT in the answer section", "0001 0000 0000", opt(), ""],
+    ["OPT in the authority section", "0000 0001 0001", opt() + address, ""],
     ["two OPT records", two, opt() + opt(v4), echoed],
     ["fewer records than its header counts", two, opt(), opt()],
     ["more records than its header counts", one, address + opt(), ""],
