@@ -227,11 +227,8 @@ export class AntiEntropy {
         await this.#push();
         this.#waiters.release(0);
       } catch (error) {
-        if (error === interrupted) {
-          this.#wantsFull ||= full;
-          this.#wantsChanges = true;
-          continue;
-        }
+        // The end of a pause asks for a full sync, which includes what is left of this one.
+        if (error === interrupted) continue;
         if (!isRejection(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
         this.#waiters.release(latest);
         this.#armEvery(retryInterval);

@@ -2,17 +2,12 @@
 import { formatDuration, parseDuration } from "../../go/duration.ts";
 import type { Millis } from "../../types/ids.ts";
 
-/** The lowest TTL, unless `session_ttl_min` sets another one. */
-const ttlMin: Millis = 10_000;
 const ttlMax: Millis = 86_400_000;
 
-/**
- * Why the session is refused; undefined when it is valid. With `configuredTtlMin` 0, the default
- * applies.
- */
+/** Why the session is refused; undefined when it is valid. */
 export function validateSession(
   session: { readonly node: string; readonly behavior: string; readonly ttl: string },
-  configuredTtlMin: Millis,
+  ttlMin: Millis,
 ): string | undefined {
   const { node, behavior, ttl } = session;
   if (node === "") return "Must provide Node";
@@ -20,8 +15,7 @@ export function validateSession(
   if (ttl === "") return undefined;
   const parsed = parseDuration(ttl);
   if (parsed.kind === "invalid") return `Session TTL '${ttl}' invalid: ${parsed.error}`;
-  const lowest = configuredTtlMin > 0 ? configuredTtlMin : ttlMin;
-  if (parsed.millis === 0 || (parsed.millis >= lowest && parsed.millis <= ttlMax)) return undefined;
+  if (parsed.millis === 0 || (parsed.millis >= ttlMin && parsed.millis <= ttlMax)) return undefined;
   const nanoseconds = BigInt(Math.round(parsed.millis * 1e6));
-  return `Invalid Session TTL '${nanoseconds}', must be between [${formatDuration(lowest)}=24h0m0s]`;
+  return `Invalid Session TTL '${nanoseconds}', must be between [${formatDuration(ttlMin)}=24h0m0s]`;
 }

@@ -71,13 +71,8 @@ export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis
 
 function readInTime(lockable: Lockable, clock: Clock, query: QueryParameters, stop: Cancel): Promise<WatchPairsResult> {
   const cancel = new CancelSource();
-  const unlink = abortWith(stop, cancel);
-  return withTimeout(clock, responseTimeout, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(
-    () => {
-      unlink();
-      cancel.abort();
-    },
-  );
+  const end = abortWith(stop, cancel);
+  return withTimeout(clock, responseTimeout, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(end);
 }
 
 /** Tries until the lease ends, because a lock that is not released keeps others out for long. */
