@@ -43,7 +43,7 @@ export const areas = {
     ],
     tests: [
       "core/acl/",
-      ...["catalog-resolver", "commands", "intentions", "long-rules", "queries", "resolvers"].map(
+      ...["caches", "catalog-resolver", "commands", "intentions", "long-rules", "queries", "resolvers"].map(
         (name) => `core/agent/acl/${name}`,
       ),
       ...["routing", "secret-map", "service-index", "sharing", "store"].map((name) => `core/agent/acl/${name}`),

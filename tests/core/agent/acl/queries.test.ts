@@ -4,13 +4,25 @@ import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts"
 import type { Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
 import { createIntentionEnd } from "../../../../core/connect/intentions.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { singleTurnRowsMax } from "../../../../core/types/work-limits.ts";
+import { singleTurnAclRulesLengthMax, singleTurnRowsMax } from "../../../../core/types/work-limits.ts";
 import { putAuthMethod, putToken } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { putDefaults, putQuery } from "../../../support/routing-records.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { checkOp, createSession, deregistration, deleteTree, Fixture, kvOp, nodeOp, serviceOp, set, uuid } from "./fixture.ts";
+import {
+  checkOp,
+  createSession,
+  deregistration,
+  deleteTree,
+  Fixture,
+  kvOp,
+  nodeOp,
+  serviceOp,
+  set,
+  uuid,
+  waitMillis,
+} from "./fixture.ts";
 
 const asT = { token: "t", consistency: "default" } as const;
 const [n1, web] = ["node:n1:read", "service:web:read"] as const;
@@ -187,6 +199,11 @@ describe("ACL-filtered answers", () => {
       assert.match(JSON.stringify(result), /^{"results":\[\],"errors":\[{"opIndex":0,"what":"Permission denied/);
   });
 
+  it("a read transaction that writes is rejected, even if the token may not read the node", async () => {
+    const query = txnRead(checkOp("delete", checkFields("up-web")));
+    await assert.rejects(read(fixtureWith("service:web:write"), query), /the transaction writes/);
+  });
+
   it("answers that take several turns hide keys and secrets as short ones do", async () => {
     const fixture = fixtureWith('key:a/1:read acl = "read"');
     const { index } = (await read(fixture, keys)).meta;
@@ -248,6 +265,31 @@ describe("the index of an ACL-filtered answer", () => {
       fixture.apply(moves);
       assert.deepEqual(await indexes(), Array(2).fill(fixture.catalog.lastIndex));
     });
+
+  it("the ACL-filtered index does not reveal a hidden change that follows a visible one", async () => {
+    const fixture = fixtureWith(...rules);
+    await read(fixture, keys);
+    fixture.apply(deleteTree("a/1"), set("a/3"));
+    assert.equal((await read(fixture, keys)).meta.index, fixture.catalog.lastIndex - 1);
+  });
+
+  it("the ACL-filtered index of a config entry stays when a hidden entry changes", async () => {
+    const fixture = fixtureWith(...rules);
+    const query = { kind: "configEntry", entryKind: "service-defaults", name: "web" } as const;
+    const { index } = (await read(fixture, query)).meta;
+    fixture.apply(putDefaults("db"));
+    assert.equal((await read(fixture, query)).meta.index, index);
+  });
+
+  it("a blocking query keeps its ACL-filtered index if a key came and went since the last read", async () => {
+    const fixture = fixtureWith("key:a/1:read key:a/3:read");
+    const { index } = (await read(fixture, keys)).meta;
+    fixture.apply(set("a/3"), deleteTree("a/3"));
+    const waiting = fixture.read("t", keys, index);
+    await settle();
+    await fixture.clock.advance(2 * waitMillis);
+    assert.equal((await waiting).meta.index, index);
+  });
 
   it("a large recursive delete shows in the index and the changes only of readers of keys below it", async () => {
     const fixture = new Fixture({ demandsKeyList: true });
@@ -352,6 +394,17 @@ describe("requests to AclStore", () => {
     fixture.store.fresh = async (consistency) => assert.equal(consistency, "stale");
     const { rendered } = await fixture.aclStore.readShared({ ...shared, options: { ...asT, consistency: "stale" } });
     assert.equal(fixture.aclStore.sharedNow(shared.key, "stale", "t")?.rendered, rendered);
+  });
+
+  it("a stale read needs no leader when its token gets long rules meanwhile", async () => {
+    const fixture = fixtureWith();
+    fixture.store.isFresh = (consistency) => consistency === "stale";
+    fixture.store.fresh = async (consistency) => assert.equal(consistency, "stale");
+    const reading = fixture.aclStore.read<"kvKeys">(keys, { ...asT, consistency: "stale" });
+    fixture.grant("t", `key:a/1:read key:${"k".repeat(singleTurnAclRulesLengthMax)}:read`);
+    await settle();
+    await fixture.clock.advance(100);
+    assert.deepEqual((await reading).result, ["a/1"]);
   });
 
   it("enable_key_list_policy leaves the keys of a transaction and the changes of nodes visible", async () => {

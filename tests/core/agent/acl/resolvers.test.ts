@@ -126,7 +126,7 @@ describe("the resolver of a server", () => {
   });
 
   it("an unknown secret is only reported as not found once ACLs are bootstrapped", async () => {
-    const fixture = new Fixture();
+    const fixture = new Fixture({ primaryDatacenter: "dc1" });
     fixture.apply({ kind: "aclBootstrap", token: tokenOf("first"), resetIndex: 0 });
     await assert.rejects(fixture.acl.resolve("guess"), { code: "permission-denied", message: "ACL not found" });
   });

@@ -325,6 +325,12 @@ describe("the sync of a change", () => {
     assert.equal(servers.rows, "web unknown=passing");
   });
 
+  it("a late result of a deregistered check leaves nothing to sync", async () => {
+    const { local, state } = await agentWithWeb();
+    await local.deregisterCheck("c");
+    assert.deepEqual([state.updateCheck("c", "warning", ""), state.unsentKeys()], ["nothing", []]);
+  });
+
   it("a service that a reload removes is no outage, and one that it respells leaves nothing unsent", async () => {
     const { servers, reload, state } = await startAgent({ services: [service("db")] });
     servers.fail(/web/, noLeader());

@@ -161,6 +161,17 @@ describe("the sessions of a node after its agent starts", () => {
     assert.match(log.join(), /^warn .*needs node:write/);
   });
 
+  it("a session that retries after another has ended the earlier sessions leaves the saved boot ID", async () => {
+    const { reboot, servers, clock, state } = await booted();
+    servers.fail(/./, noLeader());
+    const retrying = reboot.admit(bound, undefined);
+    await settle();
+    servers.before = () => undefined;
+    await reboot.admit(bound, undefined);
+    await clock.advance(250).then(() => retrying);
+    assert.equal(await state(), "second free");
+  });
+
   it("a hanging disk delays a new session after a reboot by 2s", async () => {
     const { reboot, disk, clock, log } = await booted();
     disk.before = () => new Promise(() => {});

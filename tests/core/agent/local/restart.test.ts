@@ -281,4 +281,14 @@ describe("a slow or full disk", () => {
     await Promise.all([...refusals, local.registerCheck(ttlCheck("c"))]);
     assert.deepEqual(await disk.ids(), ["c"]);
   });
+
+  it("an unwritable update of a service stays in effect when a new check in its batch is refused", async () => {
+    const { local, disk } = await agentWithWeb();
+    disk.before = full;
+    await Promise.all([
+      assert.rejects(local.registerService(service("web", { port: 81 })), /in effect/),
+      assert.rejects(local.registerCheck(ttlCheck("new", { serviceId: "web" })), /Nothing was registered/),
+    ]);
+    assert.deepEqual([local.services.get("web")?.service.port, local.checks.has("new")], [81, false]);
+  });
 });
