@@ -43,6 +43,6 @@ export const areas = {
   },
   client: {
     sources: ["adapters/client"],
-    tests: ["adapters/client/", "program/client-", "tests/client/"],
+    tests: ["adapters/client/", "targets/client-timing", "tests/client/"],
   },
 };

@@ -89,6 +89,8 @@ const rows = [
   { files: /^simulations\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^simulations\//, once: "all" },
 
+  // These replace the global timers, so they share no process with tests that have real sockets.
+  { files: /^adapters\/client\/scripted\//, once: "default", everywhere: "all", group: "adapters/client" },
   { files: /^adapters\//, once: "default", everywhere: "all", group: "adapters" },
 
   // These search hundreds of random histories, or build lists of many thousand rows.

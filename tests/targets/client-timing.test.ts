@@ -2,7 +2,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
-import { gzipSync } from "node:zlib";
 import { transformSync } from "esbuild";
 import type { Client, ClientOptions } from "../../adapters/client/client.ts";
 import type { Timer } from "../../core/ports/clock.ts";
@@ -42,12 +41,6 @@ function granting(renew: Script): Script {
 }
 
 describe("the built client", () => {
-  it("proconsul/client is under 10 KB gzipped", () => {
-    const { length } = gzipSync(built);
-    console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
-    assert.ok(length < 10_000, `${length} bytes`);
-  });
-
   it("proconsul/client gets its token per request and sends CONSUL_HTTP_TOKEN only to CONSUL_HTTP_ADDR", async () => {
     const seen: string[] = [];
     const script: Script = ({ origin }, { headers }) =>

@@ -1,0 +1,14 @@
+/** This has a file of its own, because the build of scripts/mutate is larger. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { assert, it } from "../support/harness.ts";
+import { root } from "../support/program.ts";
+
+const built = readFileSync(join(root, "dist/client.mjs"), "utf8");
+
+it("proconsul/client is under 10 KB gzipped", () => {
+  const { length } = gzipSync(built);
+  console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
+  assert.ok(length < 10_000, `${length} bytes`);
+});
