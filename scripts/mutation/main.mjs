@@ -83,6 +83,7 @@ function strykerOptions({ mutants, tests, concurrency, reportPath }) {
     plugins: ["sample.mjs", "runner.mjs"].map((file) => join(import.meta.dirname, file)),
     testRunner: "node-test",
     checkers: ["sample"],
+    ignorers: ["messages"],
     nodeTest: { files: tests },
     sample: { positions: mutants.map((mutant) => positionOf(mutant)) },
     concurrency,

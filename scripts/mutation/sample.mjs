@@ -74,4 +74,8 @@ function createChecker({ sample }) {
 }
 createChecker.inject = ["options"];
 
-export const strykerPlugins = [{ kind: "Checker", name: "sample", factory: createChecker }];
+export const strykerPlugins = [
+  { kind: "Checker", name: "sample", factory: createChecker },
+  // Stryker removes a statement only if it has no other mutant, so both lists must ignore the same.
+  { kind: "Ignore", name: "messages", value: messageIgnorer },
+];
