@@ -43,6 +43,10 @@ export const areas = {
   },
   client: {
     sources: ["adapters/client"],
-    tests: ["adapters/client/", "targets/client-timing", "tests/client/"],
+    tests: [
+      "adapters/client/",
+      "targets/client-timing",
+      ...["agent-queue", "balancer", "fetch", "mesh", "other-clients", "sender"].map((name) => `tests/client/${name}`),
+    ],
   },
 };
