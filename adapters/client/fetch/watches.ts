@@ -87,8 +87,9 @@ export class BlockingQueryCache {
 
   async #refreshed<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
     const began = entry.usedAt;
-    // A run may fall silent, and workerd then rejects `firstResponse`.
-    for (let run: Run | undefined; !run?.hasHeard; ) {
+    // A run may fall silent, and workerd then rejects `firstResponse`. If another call replaces
+    // the run, this call waits for the new one.
+    for (let run: Run | undefined; !run?.hasHeard || (entry.run && entry.run !== run); ) {
       run = isAlive(entry.run) ? entry.run! : this.#start(entry, source());
       const { addresses, timeout } = this.#transport;
       const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;

@@ -260,3 +260,51 @@ itInVirtualTime(
     assert.deepEqual(seen, ["h1 0", "spare 100", "h1 300", "spare 700", "h1 10700"]);
   },
 );
+
+itInVirtualTime("pickEndpoint is routed as a GET, and follows a change from one filter to another", async () => {
+  const { agent, consul } = createSite();
+  for (const Filter of ["a", "b"]) {
+    agent.route({ Target: { Subset: { Filter } }, Routes: [{ Match: { HTTP: { Methods: ["GET"] } } }, { NextNode: "other" }] });
+    await sleep(100).then(() => consul.pickEndpoint("web"));
+    assert.deepEqual(agent.takeLines(/filter=.$/), [`GET health/service/web?filter=${Filter}`]);
+  }
+});
+
+itInVirtualTime("consul.fetch keeps the caller's spelling of a name outside the mesh", async () => {
+  const { agent, call } = createSite();
+  agent.list("Db", [{ Service: "db" }]);
+  assert.deepEqual((await call("http://Db")).service, "Db");
+});
+
+itInVirtualTime("BlockingQueryCache replaces a watch whose timers have ended with the request of a Worker", async (test) => {
+  const { agent, cache, read } = openCache();
+  const { setTimeout } = globalThis;
+  agent.intercept = silence;
+  replace(test, globalThis, { setTimeout() {} });
+  void read();
+  await sleep(100);
+  replace(test, globalThis, { setTimeout });
+  agent.intercept = () => {};
+  assert.deepEqual([await read(), now()], ["old", 2100]);
+  assert.deepEqual(cache.latest("0", assert.fail), "old", "a current state needs no promise");
+});
+
+itInVirtualTime("BlockingQueryCache replaces a watch at once if workerd rejects the wait for it", async (test) => {
+  const { agent, read } = openCache();
+  const { race } = Promise;
+  agent.intercept = () => agent.requests.length === 1 && silence();
+  replace(test, Promise, { race: () => sleep(1).then(() => Promise.reject(new Error("another request"))) });
+  const reading = read();
+  replace(test, Promise, { race });
+  assert.deepEqual([await reading, now()], ["old", 1]);
+});
+
+itInVirtualTime("a first consul.fetch succeeds although a second one replaces its watch after a blocked event loop", async () => {
+  const { agent, call, attempts } = createSite();
+  agent.intercept = () => sleep(10);
+  const first = call();
+  await sleep(1);
+  freeze(2000);
+  await Promise.all([first, call()]);
+  assert.equal(attempts.length, 2);
+});
