@@ -45,6 +45,7 @@ export const areas = {
     sources: ["adapters/client"],
     tests: [
       "adapters/client/",
+      "targets/client-globals",
       "targets/client-timing",
       ...["agent-queue", "balancer", "fetch", "mesh", "other-clients", "sender"].map((name) => `tests/client/${name}`),
     ],

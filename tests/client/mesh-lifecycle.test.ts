@@ -1,7 +1,7 @@
-/** What `connect`, `serve` and the option `as` start, and that they end it. */
+/** `connect`, `serve` and the option `as` end all that they start. */
 import { after, before } from "node:test";
 import { createClient } from "../../adapters/client/mesh/fetch.ts";
-import { connect, serve } from "../../adapters/client/mesh/mesh.ts";
+import { type ConsulError, connect, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createCertificateRenewal } from "../../adapters/client/mesh/renewal.ts";
 import { silence, status } from "../adapters/client/fake-agent.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -87,7 +87,11 @@ describe("the life cycle of the client in the mesh", () => {
     await assert.rejects(serve("web", silence, { consul: observed.consul, address }), { status: 403 });
     await assert.rejects(dial(port));
     const taken = { consul: mesh.consul, address, port: new URL(mesh.consul.address).port };
-    await assert.rejects(serve("web", silence, taken), { code: "unavailable", message: /^Cannot serve/ });
+    await assert.rejects(
+      serve("web", silence, taken),
+      ({ code, message, cause }: ConsulError) =>
+        code === "unavailable" && message.startsWith("Cannot serve") && cause instanceof Error,
+    );
     assert.deepEqual(process.listenerCount("SIGTERM"), listeners);
     for (const call of [() => serve("", silence), () => connect("", { as: "a" })]) await assert.rejects(call, /service must/);
     await assert.rejects(connect("a", {} as never), { code: "invalid", message: /needs a name/ });

@@ -18,7 +18,7 @@ import { flag, frame, framesIn, frameType, preface, word } from "../support/http
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 const authority = await testAuthority();
-const keys = await authority.issue({ role: "server", dnsNames: ["web.service.consul"] });
+const keys = await authority.issue({ role: "server", dnsNames: ["web.service.consul", "db.service.dc1.consul", "bare"] });
 
 async function listen(server: net.Server, fields: Partial<Destination> = {}, address = "127.0.0.1", at = 0) {
   const sockets: Socket[] = [];
@@ -327,6 +327,7 @@ describe("the sender before unusual servers", () => {
       createSocketSender({ tls }, () => {}).send(to, "/", {}, 0);
     const { ca } = authority;
     assert.equal(await site.read(), "ok");
+    for (const service of ["db", "bare"]) assert.ok((await site.sender.send({ ...other, service }, "/", {}, 0)).ok);
     await assert.rejects(site.sender.send(other, "/", {}, 0), {
       outcome: "connect-failure",
       message: /none of 127.0.0.2, other/,

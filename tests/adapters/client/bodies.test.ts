@@ -9,8 +9,9 @@ import { verifyIntegrity, withHeaders } from "../../../adapters/client/fetch/res
 import { encodeRequest } from "../../../adapters/client/node-http/request.ts";
 import { toResponse } from "../../../adapters/client/node-http/response.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { assert, it } from "../../support/harness.ts";
+import { assert, it, itWithCleanup } from "../../support/harness.ts";
 import { range } from "./fake-agent.ts";
+import { replace } from "./scripted/virtual-time.ts";
 
 const url = "http://web/";
 const post = (body: unknown, fields = {}) => toRequestInit(url, { method: "POST", body: body as never, ...fields });
@@ -234,3 +235,20 @@ it("a response whose body has arrived still fails if it is aborted or closed bef
   for (const _ of range(2)) await assert.rejects(read(closing), { code: "unavailable" });
   await assert.rejects(read(Readable.from([]), { isComplete: () => false }), { code: "unavailable" });
 });
+
+itWithCleanup(
+  "consul.fetch copies its headers at the call, and joins cookies rightly where Headers uses a comma",
+  async (test) => {
+    const { Headers: Native } = globalThis;
+    function withCommas(given: HeadersInit): Headers {
+      return new Native([...new Native(given)].map(([name, value]): [string, string] => [name, value.replace("; ", ", ")]));
+    }
+    const headers = { Cookie: "a", cookie: "b" };
+    replace(test, globalThis, { Headers: withCommas });
+    const inits = [headers, Object.entries(headers)].map((headers) => post("[object text]", { headers }));
+    replace(test, globalThis, { Headers: Native });
+    headers.cookie = "changed";
+    for (const init of await Promise.all(inits))
+      assert.deepEqual([new Native(init.headers).get("cookie"), init.body], ["a; b", "[object text]"]);
+  },
+);

@@ -105,6 +105,8 @@ itExceptOn({ win32: "Node has no Unix sockets there" }, "the client fails over b
   await once(server, "listening");
   const address = [".first", "", ".last"].map((suffix) => `unix://${path}${suffix}`);
   assert.deepEqual(await clientWith({}, { address }).request("/host"), "localhost");
+  assert.deepEqual(await clientWith({}, { address: address[1] }).request("/"), "/");
+  await assert.rejects(clientWith({}, { address: address[0] }).request("/"), /ENOENT|no such file/);
   assert.throws(() => createClient({ address, fetch }), { code: "invalid" });
 });
 

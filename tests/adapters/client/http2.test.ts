@@ -1,6 +1,10 @@
-/** The client's connections of HTTP/2, before a server that sends given frames. */
+/** The client's connections, mostly of HTTP/2, before a server that sends given frames. */
 import { once } from "node:events";
-import { type AddressInfo, createServer, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { Http1Connection } from "../../../adapters/client/node-http/http1.ts";
+import { exchange } from "../../../adapters/client/node-http/exchange.ts";
+import { openHttp2 } from "../../../adapters/client/node-http/http2.ts";
+import { encodeRequest } from "../../../adapters/client/node-http/request.ts";
 import type { Route } from "../../../adapters/client/node-http/dial.ts";
 import { Pool } from "../../../adapters/client/node-http/pool.ts";
 import { type Frame, flag, frame, framesIn, frameType, preface, word } from "../../support/http2-peer.ts";
@@ -57,7 +61,7 @@ async function start(test: Cleanup, { streamsMax = 100, isSilent = false } = {})
         .then(settle);
     return { response, socket, id, finish };
   }
-  return { server, sockets, frames, pool, clock, send, begin };
+  return { server, route, sockets, frames, pool, clock, send, begin };
 }
 
 itWithCleanup("a connection of HTTP/2 refuses pushes, is reused for four seconds, and is closed only when idle", async (test) => {
@@ -152,3 +156,32 @@ itWithCleanup(
     await assert.rejects(send({}, 5), { outcome: "connect-failure", message: /within the timeout/ });
   },
 );
+
+for (const isHttp2 of [true, false])
+  itWithCleanup(
+    `a connection of ${isHttp2 ? "HTTP/2" : "HTTP/1.1"} keeps the process alive only during a request`,
+    async (test) => {
+      const { server, route } = await start(test, { isSilent: !isHttp2 });
+      const socket = connect(route.address);
+      test.after(() => socket.destroy());
+      const [[peer]] = await Promise.all([once(server, "connection"), once(socket, "connect")]);
+      let isReferenced = false;
+      const setTo = (value: boolean) => () => {
+        isReferenced = value;
+        return socket;
+      };
+      Object.assign(socket, { ref: setTo(true), unref: setTo(false) });
+      const connection = isHttp2 ? await openHttp2(socket, route, new AbortController().signal) : new Http1Connection(socket);
+      const response = exchange(connection, await encodeRequest(route, "/", {}), Infinity);
+      await (isHttp2 ? once(server, "stream") : once(peer, "data"));
+      assert.deepEqual(isReferenced, true);
+      peer.write(isHttp2 ? head(1, flag.endStream) : "HTTP/1.1 204 Empty\r\n\r\n");
+      await (await response).text().then(settle);
+      assert.deepEqual([isReferenced, connection.hasCapacity, connection.isClosed], [false, true, false]);
+      peer.allowHalfOpen = true;
+      peer.write(frame(frameType.goAway, 0, 0, Buffer.concat([word(1), word(2)])));
+      await closed(socket);
+      peer.destroy();
+      assert.deepEqual([connection.hasCapacity, connection.isClosed], [false, true]);
+    },
+  );

@@ -381,3 +381,11 @@ itInVirtualTime("consul.fetch fails over past a peer or a failure, but not past 
     );
   }
 });
+
+itInVirtualTime("consul.fetch hashes two values apart from their concatenation", async () => {
+  const { agent, call, attempts } = createSite(5);
+  const HashPolicies = ["a", "b"].map((FieldValue) => ({ Field: "query_parameter", FieldValue }));
+  agent.route({ LoadBalancer: { Policy: "maglev", HashPolicies } });
+  for (const at of range(6)) await call(`http://web/?a=${"1".repeat(at)}&b=${"1".repeat(6 - at)}`);
+  assert.ok(new Set(attempts.map(({ address }) => address)).size > 1);
+});

@@ -28,6 +28,7 @@ itInVirtualTime("consul.fetch puts the service into a Location that names its in
       {},
       80,
       {
+        "//WEB/a": "http://web/a",
         "//H1/a": "http://web/a",
         "http://web:8080?a": "http://web?a",
         "HTTPS://web:443/a": "https://web/a",

@@ -355,3 +355,19 @@ itInVirtualTime("close() leaves an outer lock half of the time after its inner l
   assert.deepEqual([await durationOf(consul.close()), agent.errors], [4600, []]);
   await held;
 });
+
+itInVirtualTime(
+  "client.lock gives a silent agent a fifth of the TTL for a renewal, and replaces a session that ends while it waits",
+  async () => {
+    const { agent, consul, grant } = startLocking("theirs", { address: ["a", "b"] });
+    const { intercept } = agent;
+    agent.intercept = (request) =>
+      request.line.includes("renew") ? (request.host === "a" ? silence() : status(404)) : intercept(request);
+    void sleep(7000).then(() => grant("mine"));
+    await consul.lock("k", () => {});
+    assert.deepEqual(
+      agent.take(/create/).map(({ at }) => at),
+      [0, 6000],
+    );
+  },
+);

@@ -308,3 +308,9 @@ itInVirtualTime(
     assert.deepEqual(fake.eventNames(), []);
   },
 );
+
+itInVirtualTime("close() of a server that never drains calls back when its time is over", async () => {
+  const server = createServer({}, 60_000);
+  await createSite(1, { shutdownTimeout: 400 }).consul.register(server, web);
+  assert.deepEqual(await durationOf(new Promise<void>((resolve) => server.close(resolve))), 1300);
+});
