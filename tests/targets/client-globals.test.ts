@@ -139,3 +139,18 @@ it("a TLS connection on Deno writes Latin-1 as bytes, and keeps the process aliv
   socket.ref();
   assert.deepEqual([calls, socket.allowHalfOpen], [["e9", "c3a9", "unref", "ref"], false]);
 });
+
+it("a connection reads the response that has arrived before one of its writes fails", async (test) => {
+  const server = createServer().listen(0, "127.0.0.1");
+  test.after(() => server.close());
+  await once(server, "listening");
+  const route = { address: { host: "127.0.0.1", port: (server.address() as AddressInfo).port }, connectTimeout: waitLimit };
+  const dialing = compile("node-http/dial.ts")({ process }).dial(route, new AbortController().signal);
+  const [socket, [peer]] = await Promise.all([dialing, once(server, "connection")]);
+  test.after(() => socket.destroy());
+  peer.write("413");
+  peer.destroy();
+  // The first write causes a reset, and the second one fails.
+  for (const piece of ["a", "b"]) socket.write(piece);
+  assert.equal(`${await once(socket, "data")}`, "413");
+});

@@ -1,6 +1,6 @@
 /**
  * The client before a living agent. The cases use only the standards of the web, because they also
- * run in workerd and Chromium. Exact times are the subject of tests/targets/client-timing.test.ts.
+ * run in workerd and Chromium. Exact times are the subject of tests/adapters/client/scripted.
  */
 import { type Client, type ClientOptions, type ConsulError, createClient, type Watch } from "../../../adapters/client/client.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
