@@ -12,7 +12,7 @@ import { createClient, type FetchClientOptions } from "../../../adapters/client/
 import { platform } from "../../../adapters/client/mesh/platform.ts";
 import { root, temporaryFolder } from "../../support/system.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { waitLimit } from "../../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 import { assert, type Cleanup, it, itWithCleanup, itExceptOn } from "../../support/harness.ts";
 import { FakeAgent, range, recordEvents } from "./fake-agent.ts";
 import { replace } from "./scripted/virtual-time.ts";
@@ -91,7 +91,10 @@ itWithCleanup("the client applies its variables for TLS, and names those that wo
     code: "unavailable",
     message: /^TLS with https.*Set CONSUL_CACERT/,
   });
-  await assert.rejects(request({ CAPATH, TLS_SERVER_NAME: "wrong" }), /Set CONSUL_TLS_SERVER_NAME/);
+  await assert.rejects(
+    request({ CAPATH, TLS_SERVER_NAME: "wrong" }),
+    ({ message, cause }: Error) => message.includes("Set CONSUL_TLS_SERVER_NAME") && cause instanceof Error,
+  );
   await assert.rejects(request({ CAPATH, CLIENT_KEY: "a" }), {
     code: "invalid",
     message: /Check CONSUL_CAPATH, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY$/,
@@ -248,8 +251,13 @@ it("a loopback port is taken until it is closed, and the lock of an ID excludes 
   const bound = (await platform.bindLoopbackPort(0))!;
   assert.deepEqual(await platform.bindLoopbackPort(bound.port), undefined);
   bound.close();
-  const id = `id-${process.pid}`;
-  const first = (await platform.lockInstanceId(id))!;
+  // Another program may have the port of an ID.
+  let id = "";
+  const lockAnother = () => {
+    id = `id-${crypto.randomUUID()}`;
+    return platform.lockInstanceId(id);
+  };
+  const first = (await waitFor(lockAnother, Boolean))!;
   const waiting = platform.lockInstanceId(id.toUpperCase());
   assert.deepEqual(await Promise.race([waiting, settle().then(() => "waits")]), "waits");
   first.close();
