@@ -11,12 +11,12 @@ export const areas = {
   },
   local: {
     sources: ["core/agent/local"],
-    tests: ["core/agent/local/"],
+    tests: ["core/agent/local/", "plugins/http/recorded", "plugins/http/borrowed-tokens"],
   },
   sessions: {
     sources: [
       ...["sessions", "lock-delays"].map((name) => `core/agent/leader/${name}.ts`),
-      ...["apply/sessions", "model/validate-session", "query/sessions", "tables/lock-delays"].map(
+      ...["apply/kv", "apply/sessions", "model/validate-session", "query/sessions", "tables/lock-delays"].map(
         (name) => `core/catalog/${name}.ts`,
       ),
       "core/endpoints/session.ts",
@@ -24,10 +24,12 @@ export const areas = {
       "plugins/cli/lock",
     ],
     tests: [
-      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test"].map((name) => `core/agent/${name}`),
-      ...["cases", "restoring"].map((name) => `core/catalog/${name}`),
-      ...["endpoints", "vectors"].map((name) => `core/endpoints/${name}`),
-      ...["http/recorded", "cli/lock"].map((name) => `plugins/${name}`),
+      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test", "local/reboot"].map(
+        (name) => `core/agent/${name}`,
+      ),
+      ...["cases", "restoring", "large-effects", "deleted-trees", "sessions"].map((name) => `core/catalog/${name}`),
+      ...["endpoints", "vectors", "session"].map((name) => `core/endpoints/${name}`),
+      ...["http/recorded", "http/session", "cli/lock"].map((name) => `plugins/${name}`),
     ],
   },
   acl: {
@@ -39,7 +41,14 @@ export const areas = {
       "core/api/local-access.ts",
       "plugins/acl/authorization.ts",
     ],
-    tests: ["core/acl/", "core/agent/acl/", "plugins/acl/", "http/acl-attacks", "http/agent-access", "http/borrowed-tokens"],
+    tests: [
+      "core/acl/",
+      ...["catalog-resolver", "commands", "intentions", "long-rules", "queries", "resolvers"].map(
+        (name) => `core/agent/acl/${name}`,
+      ),
+      ...["routing", "secret-map", "service-index", "sharing", "store"].map((name) => `core/agent/acl/${name}`),
+      ...["acl/advice", "http/acl-attacks", "http/acl-permissions"].map((name) => `plugins/${name}`),
+    ],
   },
   client: {
     sources: ["adapters/client"],

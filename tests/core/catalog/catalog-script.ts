@@ -370,6 +370,8 @@ function query(kind: string, first: string, second: string, options: Options): Q
       return { kind: "nodeSessions", node: first };
     case "coordinates":
       return { kind: "coordinates" };
+    case "coordinate":
+      return { kind: "coordinate", node: first };
     case "address":
       return { kind: "byAddress", address: first };
     default:
@@ -381,8 +383,8 @@ function showResult(index: number, result: CommandResult): string[] {
   switch (result.kind) {
     case "done":
       return [`${index} done`];
-    case "took":
-      return [`${index} ${result.effect}`];
+    case "conditional":
+      return [`${index} ${result.isApplied}`];
     case "stored":
     case "session":
       return [`${index} ${result.kind} ${result.id}`];
