@@ -56,7 +56,9 @@ export const areas = {
       "adapters/client/",
       "targets/client-globals",
       "targets/client-timing",
-      ...["agent-queue", "balancer", "fetch", "mesh", "other-clients", "sender"].map((name) => `tests/client/${name}`),
+      ...["agent-queue", "balancer", "connections", "fetch", "http2", "mesh", "other-clients", "sender"].map(
+        (name) => `tests/client/${name}`,
+      ),
     ],
   },
 };

@@ -6,7 +6,7 @@ export const silence = () => new Promise<never>(() => {});
 export const status = (status: number, text = ""): Response => new Response(text, { status });
 export const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
-export interface AgentRequest {
+interface AgentRequest {
   readonly host: string;
   /** Such as "PUT kv/a?cas=1". */
   readonly line: string;
