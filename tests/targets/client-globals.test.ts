@@ -71,7 +71,7 @@ it("register() makes an app listen on a free port only if it cannot have missed 
   await assert.rejects(register({}, { port: 0 }), /it listens/);
 });
 
-it("consul.fetch on Bun streams a pipe, reads a file that claims to be empty, and lets Bun encode forms and arrays", async () => {
+it("consul.fetch on Bun streams a pipe, reads a file that claims to be empty, and lets Bun encode a form with one", async () => {
   const { normalizeBody } = compile("fetch/body.ts")({ Bun: {} });
   const fileOf = (size: number) =>
     Object.defineProperties(new Blob(["ab"], { type: "a/b" }), { size: { value: size }, slice: { value: () => ({ size }) } });
@@ -80,7 +80,12 @@ it("consul.fetch on Bun streams a pipe, reads a file that claims to be empty, an
   assert.ok((await normalizeBody(fileOf(Infinity))) instanceof ReadableStream);
   const { size, type } = await normalizeBody(fileOf(0));
   assert.deepEqual([size, type, await normalizeBody(["a", "b"]).text(), normalizeBody([1, 2])], [2, "a/b", "ab", "1,2"]);
-  assert.ok((await normalizeBody(new FormData())) instanceof Blob);
+  for (const content of ["", "a"]) {
+    const form = new FormData();
+    form.set("text", "");
+    form.set("file", new Blob([content]));
+    assert.equal((await normalizeBody(form)) instanceof Blob, content === "");
+  }
 });
 
 it("a registration on Deno uses loopback and the machine's addresses only with their permissions", async () => {
