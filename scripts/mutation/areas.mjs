@@ -56,7 +56,7 @@ export const areas = {
       "adapters/client/",
       "targets/client-globals",
       "targets/client-timing",
-      ...["agent-queue", "balancer", "connections", "fetch", "http2", "mesh", "other-clients", "sender"].map(
+      ...["agent-queue", "balancer", "connections", "fetch", "http2", "integrations", "mesh", "other-clients", "sender"].map(
         (name) => `tests/client/${name}`,
       ),
     ],

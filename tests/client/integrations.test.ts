@@ -1,12 +1,12 @@
-/** The client at the interfaces of undici and grpc-js. tests/client has them with real servers. */
+/** The client at the interfaces of undici and grpc-js. other-clients.test.ts has real servers. */
 import * as grpc from "@grpc/grpc-js";
 import type { Dispatcher } from "undici";
-import { registerGrpcResolver } from "../../../../adapters/client/integrations/grpc.ts";
-import { composeDispatcher } from "../../../../adapters/client/integrations/undici.ts";
-import { assert } from "../../../support/harness.ts";
-import { range, recordEvents } from "../fake-agent.ts";
-import { createSite } from "./site.ts";
-import { freeze, itInVirtualTime, sleep } from "./virtual-time.ts";
+import { registerGrpcResolver } from "../../adapters/client/integrations/grpc.ts";
+import { composeDispatcher } from "../../adapters/client/integrations/undici.ts";
+import { assert } from "../support/harness.ts";
+import { range, recordEvents } from "../adapters/client/fake-agent.ts";
+import { createSite } from "../adapters/client/scripted/site.ts";
+import { freeze, itInVirtualTime, sleep } from "../adapters/client/scripted/virtual-time.ts";
 
 type Handler = Record<keyof Dispatcher.DispatchHandler, (...given: unknown[]) => void>;
 
