@@ -52,6 +52,13 @@ export const areas = {
   },
   client: {
     sources: ["adapters/client"],
-    tests: ["adapters/client/", "program/client-", "tests/client/"],
+    tests: [
+      "adapters/client/",
+      "targets/client-globals",
+      "targets/client-timing",
+      ...["agent-queue", "balancer", "connections", "fetch", "http2", "integrations", "mesh", "other-clients", "sender"].map(
+        (name) => `tests/client/${name}`,
+      ),
+    ],
   },
 };
