@@ -56,9 +56,18 @@ export const areas = {
       "adapters/client/",
       "targets/client-globals",
       "targets/client-timing",
-      ...["agent-queue", "balancer", "connections", "fetch", "http2", "integrations", "mesh", "other-clients", "sender"].map(
-        (name) => `tests/client/${name}`,
-      ),
+      ...[
+        "agent-queue",
+        "balancer",
+        "connections",
+        "fetch",
+        "http2",
+        "integrations",
+        "mesh",
+        "other-clients",
+        "ownership",
+        "sender",
+      ].map((name) => `tests/client/${name}`),
     ],
   },
 };

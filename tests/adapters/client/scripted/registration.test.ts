@@ -7,6 +7,7 @@ import { singleton } from "../../../../adapters/client/singleton.ts";
 import { assert } from "../../../support/harness.ts";
 import { FakeAgent, silence, status } from "../fake-agent.ts";
 import { durationOf, itInVirtualTime, now, pendingTimers, sleep } from "./virtual-time.ts";
+import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
 
 /** In the network "here", a living process has the loopback port 1, and this one gets 9. */
 function start(address = ["a"], network = "here") {
@@ -14,6 +15,7 @@ function start(address = ["a"], network = "here") {
   const held = new Set<unknown>();
   const hold = (key: unknown) => held.add(key) && { port: Number(key), close: () => void held.delete(key) };
   const platform: Platform = {
+    ...systemPlatform,
     moduleUrl: "client.mjs",
     networkId: () => network,
     bindLoopbackPort: async (port) => (port === 1 || held.has(port) ? undefined : hold(port || 9)),
