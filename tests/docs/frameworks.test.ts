@@ -55,10 +55,12 @@ const untilListed = (name: string, count: number, program: Program) =>
 /** A program can run before its watcher is ready. Most tools do not say when, but inotify does. */
 async function untilWatched(file: string, { child, output }: Program): Promise<void> {
   const folder = `/proc/${child.pid}/fdinfo`;
-  const entry = ` ino:${statSync(file, { bigint: true }).ino.toString(16)} `;
+  // Node 26 watches the folder of a file. Other tools do so, too, but before they know the file.
+  const paths = child.spawnfile === process.execPath && child.spawnargs[1] === "--watch" ? [file, dirname(file)] : [file];
+  const entries = paths.map((path) => ` ino:${statSync(path, { bigint: true }).ino.toString(16)} `);
   await waitFor(
     () => Promise.all(readdirSync(folder).map((name) => readFile(join(folder, name), "utf8").catch(() => ""))),
-    (descriptors) => descriptors.some((text) => text.includes(entry)),
+    (descriptors) => descriptors.some((text) => entries.some((entry) => text.includes(entry))),
     output,
   );
 }
