@@ -8,10 +8,10 @@
  * The agents, the commands and the web UI are the real ones. No request leaves the page.
  */
 import { render } from "preact";
-import { messageOf } from "../core/types/errors.ts";
 import { createClock } from "../adapters/web/clock.ts";
 import { webCrypto } from "../adapters/web/crypto.ts";
 import { webHost } from "../adapters/web/host.ts";
+import { messageOf } from "../core/types/errors.ts";
 import { sharedClock } from "./cluster/clock.ts";
 import { startCluster } from "./cluster/cluster.ts";
 import { clientOver, loopbackFetch } from "./cluster/loopback.ts";

@@ -1,8 +1,8 @@
 // The program behind `npm run demo`: prepares a fresh clone, and runs examples/shop.
 import { installPackages } from "./setup/packages.mjs";
 import { thisRuntime } from "./setup/process.mjs";
-import { runScript } from "./setup/runtimes.mjs";
 import { prepareProgram } from "./setup/program.mjs";
+import { runScript } from "./setup/runtimes.mjs";
 
 await runScript("demo", async () => {
   await installPackages({ dev: true });

@@ -1,8 +1,8 @@
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
 import { processMemoryLimit } from "../node-api/memory.ts";
-import { createDatagrams } from "./datagrams.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
+import { createDatagrams } from "./datagrams.ts";
 
 /** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */
 declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };

@@ -15,9 +15,9 @@
 import { type Client, createClientParts } from "./create.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "./transport.ts";
 
-export { ConsulError } from "./errors.ts";
 export type { Duration } from "../../core/types/rules.ts";
 export type { CheckOptions, RegistrationOptions } from "./definition.ts";
+export { ConsulError } from "./errors.ts";
 export type { DeleteOptions, Entry, Kv, Value, WriteOptions } from "./kv.ts";
 export type { LockOptions, Work } from "./lock.ts";
 export type { Registration } from "./register.ts";

@@ -3,12 +3,19 @@ import type { Parsed } from "../../core/types/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import type { RegistrationOptions } from "./definition.ts";
 import { createKv, type Kv } from "./kv.ts";
-import { lock, type LockOptions, type Work } from "./lock.ts";
-import { register, type Registration } from "./register.ts";
+import { type LockOptions, lock, type Work } from "./lock.ts";
+import { type Registration, register } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
 import { addParticipant, closeClient, type Lifecycle } from "./shutdown.ts";
-import { type ClientOptions, createTransport, type RequestOptions, type Transport } from "./transport.ts";
-import { requestRules, type WatchOptions, watchRules } from "./transport.ts";
+import {
+  type ClientOptions,
+  createTransport,
+  type RequestOptions,
+  requestRules,
+  type Transport,
+  type WatchOptions,
+  watchRules,
+} from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
 /** Calls reject with a `ConsulError`, or with the reason of their `signal`. */

@@ -2,8 +2,8 @@
 import {
   boolean,
   callback,
-  defined,
   type Duration,
+  defined,
   type InBothCases,
   integer,
   listOf,

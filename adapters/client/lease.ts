@@ -1,5 +1,5 @@
 /** The lease of core/time/lease.ts, over the client's transport and the platform's timers. */
-import { type LeaseRequestWrapper, type Lease, type LeaseOptions, startLease } from "../../core/time/lease.ts";
+import { type Lease, type LeaseOptions, type LeaseRequestWrapper, startLease } from "../../core/time/lease.ts";
 import { runDetached } from "./context.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import type { RequestOptions, Transport } from "./transport.ts";

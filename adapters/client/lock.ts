@@ -16,7 +16,7 @@ import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { encodeBody, retryUntilAborted, type Transport } from "./transport.ts";
-import { abortAfter, pause, linkedAbortController } from "./waiting.ts";
+import { abortAfter, linkedAbortController, pause } from "./waiting.ts";
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;

@@ -1,13 +1,14 @@
 /** An instance of a service that stays registered for as long as its process lives. */
-import { runDetached } from "./context.ts";
+
 import { isError } from "../../core/types/errors.ts";
+import { runDetached } from "./context.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
 import type { Platform } from "./platform.ts";
 import {
+  type AgentInstance,
   createIdentity,
   findOwnership,
   findPredecessors,
-  type AgentInstance,
   type Ownership,
   type RegistrationIdentity,
   removeInstance,

@@ -1,7 +1,8 @@
 /** Runs the shutdown at a request to stop, while a client has a registration, server or lock. */
+
+import { countOwnListeners, duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
 import { type Lifecycle, shutDown } from "./shutdown.ts";
 import { singleton } from "./singleton.ts";
-import { countOwnListeners, duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
 
 /** Those that a shell reports. Raising the signal again instead would not end PID 1. */
 const exitCodes = { SIGINT: 130, SIGTERM: 143 } as const;

@@ -1,26 +1,26 @@
 /** Requests: their time limit, their token, and the choice of an agent. */
 import {
-  callback,
-  type Duration,
-  listOf,
-  nonEmpty,
-  type Parsed,
-  type Rules,
-  string,
-  timeLimit,
   abortSignal,
   boolean,
+  callback,
+  type Duration,
   duration,
   json,
+  listOf,
   mapOf,
+  nonEmpty,
   oneOf,
+  type Parsed,
   type Rule,
+  type Rules,
   rule,
+  string,
+  timeLimit,
   typeOf,
 } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
-import { abortable, abortAfter, backOff, linkedAbortController } from "./waiting.ts";
+import { abortAfter, abortable, backOff, linkedAbortController } from "./waiting.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */
 const timeoutDefault = 10_000;

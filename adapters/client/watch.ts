@@ -1,8 +1,8 @@
 /** Blocking queries as an async iterator. */
 import { runDetached } from "./context.ts";
 import { ConsulError } from "./errors.ts";
-import { retryUntilAborted, type RequestOptions, type Transport } from "./transport.ts";
-import { pause, linkedAbortController } from "./waiting.ts";
+import { type RequestOptions, retryUntilAborted, type Transport } from "./transport.ts";
+import { linkedAbortController, pause } from "./waiting.ts";
 
 /** Shorter than the minute after which many proxies end a silent request. */
 const waitMax = 30_000;

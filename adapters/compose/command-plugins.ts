@@ -1,9 +1,9 @@
 /** Loads plugins for commands that run no agent. */
 import type { PluginEntry } from "../../core/config/plugins.ts";
+import { type DiscoveryProvider, discoveryProviders } from "../../core/plugin/discovery.ts";
 import { createHooks } from "../../core/plugin/hooks.ts";
 import type { Logger, Runtime } from "../../core/ports/mod.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { type DiscoveryProvider, discoveryProviders } from "../../core/plugin/discovery.ts";
 import type { LoadedPlugin } from "./loading/loading.ts";
 import { fullPlugins } from "./presets.ts";
 

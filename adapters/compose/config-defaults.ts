@@ -1,6 +1,7 @@
 /** Lets plugins supply defaults while the configuration is loaded (`Plugin.configDefaults`). */
-import type { Settings } from "../../core/config/schema/decode.ts";
+
 import type { ConfigSources } from "../../core/config/load.ts";
+import type { Settings } from "../../core/config/schema/decode.ts";
 import { mergeSettings } from "../../core/config/schema/merge.ts";
 import { type AnyPlugin, pluginConfigKeys } from "../../core/plugin/host.ts";
 import type { ConfigDefaultsContext } from "../../core/plugin/plugin.ts";

@@ -15,8 +15,8 @@ import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
 import { requirePlugins } from "./required-plugins.ts";
+import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
 
 /** How the program around an agent controls it. */
 type Controls = Omit<AgentDependencies, "runtime" | "storage" | "config" | "nodeId" | "plugins">;

@@ -6,17 +6,17 @@ import type { Host } from "../../core/ports/host.ts";
 import { decodeConfiguration } from "../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, entryNoop } from "../../core/raft/messages.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { decodeHead, FrameVerifier, frameHeaderBytes, headBytesMax, snapshotMagic } from "../shared/snapshot-file.ts";
-import { WalLog } from "../shared/wal-log.ts";
-import { durableMarkFileName } from "../shared/wal-mark.ts";
-import { saltBytes } from "../shared/wal.ts";
-import { defaultSectorBytes } from "../shared/wal-tear.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
+import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
 import { measureFileSystem } from "../node-api/disk-space.ts";
 import { tryFlock } from "../node-api/file-lock.ts";
-import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/directory-lock.ts";
-import { withFileHandle, nodeFileSystem, openRegularFile } from "../node-api/file-system.ts";
+import { nodeFileSystem, openRegularFile, withFileHandle } from "../node-api/file-system.ts";
 import { isGranted, readOptionalText } from "../node-api/permissions.ts";
+import { decodeHead, FrameVerifier, frameHeaderBytes, headBytesMax, snapshotMagic } from "../shared/snapshot-file.ts";
+import { saltBytes } from "../shared/wal.ts";
+import { WalLog } from "../shared/wal-log.ts";
+import { durableMarkFileName } from "../shared/wal-mark.ts";
+import { defaultSectorBytes } from "../shared/wal-tear.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 

@@ -8,34 +8,33 @@
  * await agent.stop();
  * ```
  */
-import type { AgentConfig } from "../../core/config/config.ts";
-import { emptySources, loadConfig } from "../../core/config/load.ts";
+
 import type { Agent } from "../../core/agent/agent.ts";
+import { serverOf } from "../../core/agent/members/servers.ts";
+import type { NetworkComponents } from "../../core/agent/network.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { StoreApi } from "../../core/api/store.ts";
-import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
+import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
+import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import {
+  type CheckDefinitionInput,
+  parseCheck,
+  parseService,
+  type ServiceDefinitionInput,
+} from "../../core/config/definitions-from-code.ts";
+import type { ConfigInput } from "../../core/config/input.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { type InProcessHttpServer, withInProcessFetch } from "../shared/capture-http.ts";
-import type { RootLogger } from "../shared/logger.ts";
-import { AgentContainer } from "./container.ts";
-import { embeddedAgentRequest } from "../shared/request-for.ts";
-import { withPluginDefaults } from "./config-defaults.ts";
-import {
-  type CheckDefinitionInput,
-  type ServiceDefinitionInput,
-  parseCheck,
-  parseService,
-} from "../../core/config/definitions-from-code.ts";
-import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
-import type { ConfigInput } from "../../core/config/input.ts";
 import {
   boolean,
   callback,
@@ -49,12 +48,14 @@ import {
   rule,
   string,
 } from "../../core/types/rules.ts";
+import { type InProcessHttpServer, withInProcessFetch } from "../shared/capture-http.ts";
+import type { RootLogger } from "../shared/logger.ts";
+import { embeddedAgentRequest } from "../shared/request-for.ts";
+import { withPluginDefaults } from "./config-defaults.ts";
+import { AgentContainer } from "./container.ts";
 import { asPlugin } from "./loading/forms.ts";
-import { type NodeHandle, createNodeRepairHandle, type Where, whereRules } from "./repair.ts";
+import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
-import { serverOf } from "../../core/agent/members/servers.ts";
-import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
-import type { NetworkComponents } from "../../core/agent/network.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,

@@ -10,14 +10,9 @@ import { joinCodesPlugin } from "../../plugins/join-codes/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
 import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
-export { aclPlugin };
-export { connectApi, connectPlugin };
-export { followPlugin };
-export { joinCodesPlugin };
-export { preparedQueriesPlugin };
-export { repairPlugin };
 /** The web UI. It is not among `featurePlugins`, because it is larger than all of them. */
 export { uiPlugin } from "../../plugins/ui/plugin.ts";
+export { aclPlugin, connectApi, connectPlugin, followPlugin, joinCodesPlugin, preparedQueriesPlugin, repairPlugin };
 
 /** All of them, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin

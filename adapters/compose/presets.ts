@@ -2,6 +2,8 @@
  * The plugins of an agent on Node, Bun and Deno. Only this file and features.ts import an optional
  * plugin, so one can be removed by deleting its folder and its lines there.
  */
+
+import { network } from "../../core/agent/network.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
@@ -17,7 +19,6 @@ import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { watchesPlugin } from "../../plugins/watches/plugin.ts";
 import type { Preset } from "./embed.ts";
 import { featurePlugins } from "./features.ts";
-import { network } from "../../core/agent/network.ts";
 
 /** `consul agent`, and an embedded agent with sockets. */
 // biome-ignore format: one line for each plugin

@@ -17,6 +17,7 @@
  * stuck in a write would prevent that.
  */
 import type { Agent } from "../../core/agent/agent.ts";
+import { network } from "../../core/agent/network.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { sourcesFromFlags } from "../../core/config/flags.ts";
 import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
@@ -28,15 +29,14 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { LogFile } from "../shared/log-file.ts";
-import { duplicateWindow } from "../shared/stop-events.ts";
 import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
+import { duplicateWindow } from "../shared/stop-events.ts";
 import { banner } from "./banner.ts";
-import { AgentContainer } from "./container.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
+import { AgentContainer } from "./container.ts";
 import { SystemdNotifier } from "./service-state.ts";
-import { network } from "../../core/agent/network.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**

@@ -6,10 +6,10 @@ import { createRuntime } from "./runtime.ts";
 
 export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
-export type { NodeHandle } from "../compose/repair.ts";
-export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
-export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
+export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
+export type { NodeHandle } from "../compose/repair.ts";
+export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 
 const parts = { createRuntime, ...embeddedPreset };
 

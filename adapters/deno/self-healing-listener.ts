@@ -9,15 +9,15 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "../node-api/builtin.ts";
 import { isResourceExhaustion } from "../node-api/go-errors.ts";
-import { removeStaleSocket } from "../node-api/stale-socket.ts";
 import {
   closeServer,
+  type ListenTarget,
   listen,
+  listenTargetOf,
   type MakeServer,
   type OpenListener,
-  type ListenTarget,
-  listenTargetOf,
 } from "../node-api/listener.ts";
+import { removeStaleSocket } from "../node-api/stale-socket.ts";
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");
 

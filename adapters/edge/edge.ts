@@ -24,9 +24,9 @@ import { override, tokens } from "../compose/tokens.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
-import type { DurableObjectContext } from "./platform.ts";
-import { agentDefaults, localConfigFromEnv, type ConsulVariables, httpTokenFromEnv } from "./settings.ts";
 import { OnDemandAgent } from "./on-demand-agent.ts";
+import type { DurableObjectContext } from "./platform.ts";
+import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromEnv } from "./settings.ts";
 import { SqlAlarms } from "./sql-alarms.ts";
 import { createSqlStore } from "./sql-store.ts";
 

@@ -1,4 +1,4 @@
-import type { Alarms, Alarm } from "../../core/ports/alarms.ts";
+import type { Alarm, Alarms } from "../../core/ports/alarms.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import type { SqlStorage } from "./platform.ts";
 

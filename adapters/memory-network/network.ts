@@ -1,6 +1,6 @@
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";

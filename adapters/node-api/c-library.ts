@@ -2,8 +2,9 @@
  * Functions of the system's libraries, for the few things that no runtime offers. Bun and Deno
  * call them by their own means, and Node through the library koffi.
  */
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+
 import { createRequire, isBuiltin } from "node:module";
+import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { type CFunctions, type CLibrary, type CType, type Signature, signatures } from "./c-signatures.ts";
 

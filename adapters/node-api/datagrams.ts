@@ -1,16 +1,16 @@
 import type { Socket, SocketOptions } from "node:dgram";
 import type { Clock } from "../../core/ports/clock.ts";
-import type { Datagrams, DatagramSocket, MulticastInterface, Packet } from "../../core/ports/datagrams.ts";
+import type { DatagramSocket, Datagrams, MulticastInterface, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { SocketIoBatcher, type BatchedSocket } from "../shared/batches.ts";
-import { resolveHostAddresses, type LookupOptions } from "../shared/dial.ts";
+import { type BatchedSocket, SocketIoBatcher } from "../shared/batches.ts";
+import { type LookupOptions, resolveHostAddresses } from "../shared/dial.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "./every-address.ts";
-import { bindErrorCode, errnoOf, goErrorText, socketErrorText, isResourceExhaustion } from "./go-errors.ts";
+import { bindErrorCode, errnoOf, goErrorText, isResourceExhaustion, socketErrorText } from "./go-errors.ts";
 import { requireNetPermission } from "./permissions.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 

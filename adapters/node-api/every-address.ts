@@ -12,10 +12,10 @@
  */
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
-import type { Clock } from "../../core/ports/clock.ts";
-import type { Datagrams, DatagramSocket, Packet } from "../../core/ports/datagrams.ts";
-import type { Address } from "../../core/ports/net.ts";
 import { formatIp } from "../../core/go/ip.ts";
+import type { Clock } from "../../core/ports/clock.ts";
+import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
+import type { Address } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";

@@ -2,15 +2,15 @@
  * The calls of node:fs that the storage uses, and functions built on them. Tests pass in their own
  * calls, which fail one after the other (tests/runtimes/disk-faults.test.ts).
  */
-import { closeSync, constants, fstatSync, openSync, promises as fs, readSync, type Stats } from "node:fs";
+import { closeSync, constants, promises as fs, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { dirname } from "node:path";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { denoFiles, withBackgroundWrites } from "./deno-files.ts";
 import { withFullSync } from "./full-sync.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
-import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { isGranted } from "./permissions.ts";
+import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "statfs" | "unlink"> & {
   readonly readSmall: typeof readSmall;

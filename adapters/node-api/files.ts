@@ -13,9 +13,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { tempFileSuffix } from "../shared/directory.ts";
 import { checkedFileName } from "../shared/file-name.ts";
-import { isLivenessSocketName } from "./liveness-socket.ts";
 import {
-  withFileHandle,
   type FileHandle,
   type FileSystem,
   makeDurableDirectory,
@@ -24,8 +22,10 @@ import {
   storageFailed,
   syncDirectory,
   syncWriteFlag,
+  withFileHandle,
 } from "./file-system.ts";
 import { errnoOf } from "./go-errors.ts";
+import { isLivenessSocketName } from "./liveness-socket.ts";
 
 /** Most bytes of a file. A larger one was not written by the agent. */
 const fileBytesMax = 64 * 1024 * 1024;

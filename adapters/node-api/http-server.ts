@@ -5,26 +5,26 @@ import type { Http2 } from "../../core/ports/http2.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import type { Millis } from "../../core/types/ids.ts";
 import { SharedTurns } from "../../core/time/turns.ts";
 import { capSlotsByDescriptors } from "../../core/time/unauthenticated.ts";
 import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
+import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { SocketIoBatcher } from "../shared/batches.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { type AdmittedClient, PerIpLimiter } from "./http-connection/clients.ts";
-import { type SharedServerContext, HttpConnection, type TimeoutTarget } from "./http-connection/http-connection.ts";
 import { Exchange } from "./http-connection/exchange.ts";
 import { callFetchHandler } from "./http-connection/fetch.ts";
-import { createHttp2 } from "./http2.ts";
+import { HttpConnection, type SharedServerContext, type TimeoutTarget } from "./http-connection/http-connection.ts";
 import { RequestQueue } from "./http-connection/request-queue.ts";
+import { createHttp2 } from "./http2.ts";
+import { HttpsHandshakes } from "./https-handshake.ts";
+import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
-import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { keepAliveDelay } from "./streams.ts";
-import { HttpsHandshakes } from "./https-handshake.ts";
 
 /**
  * Most time from the first byte of a request to the end of its head. This limits how long a client

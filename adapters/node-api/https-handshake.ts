@@ -3,12 +3,12 @@ import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { meteredHandshake } from "../../core/time/metered-handshake.ts";
 import {
-  handshakeCost,
   capSlotsByDescriptors,
+  handshakeCost,
   publicListenerCpuShare,
+  TimeBudget,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
-  TimeBudget,
 } from "../../core/time/unauthenticated.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import type { ConnectionAccount } from "../../core/types/connection-budget.ts";

@@ -5,12 +5,12 @@ import type {
   ProcessCommand,
   ProcessExit,
   ProcessResult,
-  StreamingCommand,
   ProcessRunner,
   RunningCommand,
+  StreamingCommand,
 } from "../../core/ports/process-runner.ts";
-import type { Cancel } from "../../core/types/cancel.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { isResourceExhaustion, processStartError } from "./go-errors.ts";
 import { invocationOf, programOf } from "./invocation.ts";

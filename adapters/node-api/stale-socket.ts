@@ -2,8 +2,9 @@
  * The file of a Unix socket outlives a process that was killed, and then nobody can listen at its
  * path. Such a file may be removed, but never one whose owner is alive.
  */
-import { connect } from "node:net";
+
 import { link, lstat, rename, unlink } from "node:fs/promises";
+import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";

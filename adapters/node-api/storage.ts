@@ -26,11 +26,11 @@ import { type DirectoryLock, fileLockName, lockDirectory, lockName } from "./dir
 import { diskSpaceMeter } from "./disk-space.ts";
 import {
   type FileSystem,
-  writeGatedFileSystem,
   makeDurableDirectory,
   nodeFileSystem,
   retryingFileSystem,
   storageFailed,
+  writeGatedFileSystem,
 } from "./file-system.ts";
 import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";

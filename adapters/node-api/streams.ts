@@ -4,15 +4,15 @@ import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../../core/ports/streams.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
-import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { dial, type DialOptions } from "../shared/dial.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { type DialOptions, dial } from "../shared/dial.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { connectionErrorCode, errnoOf, socketErrorText } from "./go-errors.ts";
 import { type OpenListener, openListener } from "./listener.ts";
 import { requireNetPermission } from "./permissions.ts";
-import { isOutOfFileDescriptors, type ExhaustionRetrier } from "./resource-exhaustion.ts";
+import { type ExhaustionRetrier, isOutOfFileDescriptors } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");

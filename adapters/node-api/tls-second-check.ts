@@ -9,12 +9,12 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { LruCache } from "../../core/types/lru-cache.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
+import { LruCache } from "../../core/types/lru-cache.ts";
+import { deepEqual } from "../../core/types/same.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";
 import { chainOf, findTrustPath, peerCertificateOf } from "./peer-certificate.ts";
-import { deepEqual } from "../../core/types/same.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 

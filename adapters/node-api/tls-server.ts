@@ -11,7 +11,7 @@ import type { SecureContext, Server, TLSSocket } from "node:tls";
 import type { TlsOptions } from "../../core/ports/streams.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { contextFor, alpnOptionsOf } from "./tls-context.ts";
+import { alpnOptionsOf, contextFor } from "./tls-context.ts";
 
 const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
 

@@ -3,15 +3,15 @@ import type { TLSSocket } from "node:tls";
 import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/ports/streams.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import type { Millis } from "../../core/types/ids.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { goErrorText } from "./go-errors.ts";
-import { type TrustedCaLists, SystemRoots } from "./system-roots.ts";
 import { certificateInspection, peerCertificateOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
-import { contextFor, alpnOptionsOf, openSslName } from "./tls-context.ts";
+import { SystemRoots, type TrustedCaLists } from "./system-roots.ts";
+import { alpnOptionsOf, contextFor, openSslName } from "./tls-context.ts";
 import { reverifyPeer, runtimeNeedsPeerReverify } from "./tls-second-check.ts";
 import { serverHandshake } from "./tls-server.ts";
 

@@ -1,5 +1,5 @@
-import type { HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
 import { parseHttpUrl, resolveLocation } from "../../core/go/http-url.ts";
+import type { HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
 
 /**
  * The request that follows a redirect. Undefined if the answer is no redirect, or must not be

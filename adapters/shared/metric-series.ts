@@ -2,7 +2,7 @@
  * The values of one metric with certain labels: sums for this interval, for the last one and since
  * the start, and the latest values themselves.
  */
-import type { MetricLabels, MetricAggregate } from "../../core/ports/telemetry.ts";
+import type { MetricAggregate, MetricLabels } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
 /** Quantiles are computed from this many values at most, the latest ones. */

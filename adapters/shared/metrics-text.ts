@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import type { MetricLabels, MetricAggregate } from "../../core/ports/telemetry.ts";
+import type { MetricAggregate, MetricLabels } from "../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { formatLocalTimestamp, type TimeZone, utc } from "../../core/types/time-zone.ts";
 import type { MetricsReader } from "./metrics.ts";

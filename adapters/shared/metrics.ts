@@ -13,19 +13,19 @@
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
   Counter,
-  MetricLabels,
   MetricAggregate,
   MetricGauge,
+  MetricLabels,
+  MetricListener,
   MetricsSettings,
   MetricsSnapshot,
   MetricsTotals,
-  MetricListener,
   ReadableMetrics,
   Sample,
 } from "../../core/ports/telemetry.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
-import { MetricNamingAndFilter, defaultMetricsSettings } from "./metric-names.ts";
-import { GaugeCell, CounterOrSampleSeries } from "./metric-series.ts";
+import { defaultMetricsSettings, MetricNamingAndFilter } from "./metric-names.ts";
+import { CounterOrSampleSeries, GaugeCell } from "./metric-series.ts";
 
 export interface MetricsReader extends ReadableMetrics {
   configure(settings: MetricsSettings): void;

@@ -11,8 +11,8 @@ import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
 import { type Directory, type OpenFile, tempFileSuffix } from "./directory.ts";
 import { saltBytes } from "./wal.ts";
-import { type WalFileOperation, WalLog, type RecoveredWal } from "./wal-log.ts";
-import { encodeDurableMark, durableMarkFileName, type DurableWalPosition } from "./wal-mark.ts";
+import { type RecoveredWal, type WalFileOperation, WalLog } from "./wal-log.ts";
+import { type DurableWalPosition, durableMarkFileName, encodeDurableMark } from "./wal-mark.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
 
 /**

@@ -17,21 +17,21 @@ import { type Directory, type OpenFile, tempFileNames, tempFileSuffix } from "./
 import {
   decodeHead,
   encodeHead,
-  FrameVerifier,
   FrameHeaderEncoder,
-  nameMatchesHead,
-  headVersion,
-  snapshotVersion,
+  FrameVerifier,
   frameBytesMax,
   frameHeaderBytes,
   hasSnapshotMagic,
   headBytesMax,
+  headVersion,
+  nameMatchesHead,
   type SnapshotHead,
   snapshotMagic,
   snapshotName,
   snapshotNamePattern,
   snapshotNamesNewestFirst,
   snapshotsKept,
+  snapshotVersion,
 } from "./snapshot-file.ts";
 
 /**

@@ -35,14 +35,14 @@ import {
   type SegmentHeader,
   scanSegment,
 } from "./wal.ts";
-import { encodeBatch, type WalBatch, ReplayedWalState } from "./wal-batch.ts";
+import { encodeBatch, ReplayedWalState, type WalBatch } from "./wal-batch.ts";
 import {
-  decodeDurableMark,
-  markMatchesSegments,
-  durableMarkFileName,
-  describeMissingRecords,
-  type DurableWalPosition,
   type DurableMark,
+  type DurableWalPosition,
+  decodeDurableMark,
+  describeMissingRecords,
+  durableMarkFileName,
+  markMatchesSegments,
 } from "./wal-mark.ts";
 
 /** One step of a plan. Each requires that the one before has succeeded. */

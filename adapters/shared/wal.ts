@@ -23,8 +23,9 @@
  *   a good header, and zeros in a part or at the end    torn
  *   a good header, all was written, a bad payload       corrupt
  */
-import { crc32 } from "../../core/codec/checksums.ts";
+
 import { encodedBytesMax } from "../../core/codec/cbor.ts";
+import { crc32 } from "../../core/codec/checksums.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
 import { asNonNegativeInteger } from "../../core/types/ids.ts";

@@ -14,7 +14,7 @@ import type {
 } from "../../core/ports/certificates.ts";
 import { toHex } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { algorithmOf, createKeys, firstPemBlock, kindOf, keyPairFromPrivatePem, importSigningKey, toPem } from "./x509-keys.ts";
+import { algorithmOf, createKeys, firstPemBlock, importSigningKey, keyPairFromPrivatePem, kindOf, toPem } from "./x509-keys.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;
 

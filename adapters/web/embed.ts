@@ -1,23 +1,24 @@
 /** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
-import { AgentError } from "../../core/types/errors.ts";
+
 import { parseOptions } from "../../core/config/arguments.ts";
+import { AgentError } from "../../core/types/errors.ts";
 import { callback, type Rules } from "../../core/types/rules.ts";
-import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
-import type { OpenKeyValueStore } from "./key-value-store.ts";
-import { openIndexedDb } from "./indexed-db.ts";
-import { createRuntimeWithHttpClient } from "./runtime.ts";
-import { withoutCompression } from "./uncompressed.ts";
-import { featurePlugins } from "../compose/features.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
+import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";
+import { featurePlugins } from "../compose/features.ts";
+import { openIndexedDb } from "./indexed-db.ts";
+import type { OpenKeyValueStore } from "./key-value-store.ts";
+import { createRuntimeWithHttpClient } from "./runtime.ts";
+import { withoutCompression } from "./uncompressed.ts";
 
 export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
-export type { NodeHandle } from "../compose/repair.ts";
 export type { AgentHandle } from "../compose/embed.ts";
+export type { NodeHandle } from "../compose/repair.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
-export type { KeyValueStore } from "./key-value-store.ts";
 export { eraseData } from "./indexed-db.ts";
+export type { KeyValueStore } from "./key-value-store.ts";
 
 const openPlatformStore = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
 

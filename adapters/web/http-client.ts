@@ -2,11 +2,12 @@
  * The HTTP client over `fetch`, for checks and for the plugin "follow". `fetch` gives no control
  * over TLS or sockets, so a request that needs it is refused.
  */
-import { redirectRequestOf } from "../shared/http-redirect.ts";
+
 import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { redirectRequestOf } from "../shared/http-redirect.ts";
 
 export function fetchClient(clock: Clock): HttpClient {
   return {

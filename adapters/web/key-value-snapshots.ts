@@ -2,7 +2,7 @@ import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { snapshotsKept } from "../shared/memory.ts";
-import { type KeyValueStore, deletionsForKeys, sortableNumber } from "./key-value-store.ts";
+import { deletionsForKeys, type KeyValueStore, sortableNumber } from "./key-value-store.ts";
 
 /**
  * Snapshots in pieces. The description is written last, and makes a snapshot visible. Pieces

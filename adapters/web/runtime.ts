@@ -9,18 +9,18 @@
  * No file here imports a `node:` module. clock.ts, crypto.ts and host.ts are the other ports, and
  * embed.ts is the library.
  */
-import type { Host, LogMonitor, LogLevel, Runtime } from "../../core/ports/mod.ts";
+import type { Host, LogLevel, LogMonitor, Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { compression } from "../shared/compression.ts";
 import { memoryStorage } from "../shared/memory.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
 import { createTelemetry, type LogSink, type RootLogger } from "../shared/telemetry.ts";
-import { openKeyValueStorage } from "./key-value-storage.ts";
-import type { OpenKeyValueStore } from "./key-value-store.ts";
 import { createClock } from "./clock.ts";
 import { webCrypto } from "./crypto.ts";
 import { webHost } from "./host.ts";
 import { fetchClient } from "./http-client.ts";
+import { openKeyValueStorage } from "./key-value-storage.ts";
+import type { OpenKeyValueStore } from "./key-value-store.ts";
 
 export interface WebRuntimeOptions {
   readonly logSink: LogSink;

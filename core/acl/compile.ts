@@ -3,15 +3,15 @@ import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import {
-  type Authorizer,
   type Action,
-  normalizeResourceName,
+  type Authorizer,
+  aclResources,
   type Decision,
   isNamedResource,
+  normalizeResourceName,
   type Permission,
   type Resource,
   type Rule,
-  aclResources,
 } from "./authorizer.ts";
 import { permits, RuleIndex } from "./rule-index.ts";
 

@@ -1,8 +1,8 @@
 /** The errors of access control. Clients and real agents recognise them by their first words. */
 import { goQuote } from "../go/text.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
-import type { Permission } from "./authorizer.ts";
 import { anonymousToken } from "./acl.ts";
+import type { Permission } from "./authorizer.ts";
 
 /**
  * Names the token and the missing permission, as today's Consul does. Leave out a name that the

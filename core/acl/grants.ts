@@ -1,8 +1,8 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
-import type { TokenWithRolesAndPolicies, PolicyRecord, RuleSources, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { PolicyRecord, RuleSources, TokenRecord, TokenWithRolesAndPolicies } from "../catalog/model/acl-records.ts";
 import { AgentError } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
-import { isNamedResource, type Rule, aclResources } from "./authorizer.ts";
+import { aclResources, isNamedResource, type Rule } from "./authorizer.ts";
 import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";
 

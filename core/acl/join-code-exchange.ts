@@ -9,17 +9,18 @@
  * The secret alone would not do as the grant's key: an eavesdropper could record the answer, and
  * open it when the used code turns up in a shell's history.
  */
+
+import {
+  type EnrollmentRejectReason,
+  enrollmentRejectReasons,
+  type JoinCodeDerivedKeys,
+  type JoinCodeRejectReason,
+  type JoinCodeUse,
+} from "../catalog/model/join-code-records.ts";
 import type { WebCrypto } from "../ports/web-crypto.ts";
 import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { formatCode, type Issuer, type JoinCode, joinSecretLength } from "./join-code.ts";
-import {
-  type JoinCodeRejectReason,
-  type JoinCodeDerivedKeys,
-  type EnrollmentRejectReason,
-  enrollmentRejectReasons,
-  type JoinCodeUse,
-} from "../catalog/model/join-code-records.ts";
 
 /** All that a new agent needs to join. Texts that do not apply are empty. */
 export interface JoinGrant {

@@ -2,10 +2,11 @@
  * The permissions that the agent's API and the server port both demand: for everything that a
  * server does outside its store, and for registering a service.
  */
-import type { Permission } from "./authorizer.ts";
+
 import type { ServiceFields } from "../catalog/model/records.ts";
 import { connectDestinationName } from "../catalog/tables/tables.ts";
 import { sameName } from "../types/names.ts";
+import type { Permission } from "./authorizer.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };
 const keyringRead: Permission = { resource: "keyring", action: "read" };

@@ -18,7 +18,7 @@ import type { HclPosition, HclToken } from "../hcl/scanner.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import { type Steps, visitAll } from "../types/steps.ts";
 import { policyCharactersMax } from "../types/work-limits.ts";
-import { unnamedResources, type Resource, type Rule } from "./authorizer.ts";
+import { type Resource, type Rule, unnamedResources } from "./authorizer.ts";
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */
 const goTypes = {

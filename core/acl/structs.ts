@@ -3,12 +3,12 @@
  * and differ only in how they write times, durations, hashes and free-form data.
  */
 import type {
-  UnindexedAclRecord,
   AclRecordByTable,
-  TaggedAclRecord,
   AclTable,
   PolicyOrRoleLink,
   RuleSources,
+  TaggedAclRecord,
+  UnindexedAclRecord,
 } from "../catalog/model/acl-records.ts";
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";

@@ -1,7 +1,8 @@
 /** Rewrites rules from before Consul 1.4 in today's syntax. */
+
+import { goQuote } from "../go/text.ts";
 import { type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import { decodeRules } from "./rules.ts";
-import { goQuote } from "../go/text.ts";
 
 /**
  * Returns HCL that grants the same. Blocks keep their order, and comments with a line of their own

@@ -4,19 +4,22 @@
  */
 
 // The extension points of servers, and what `PluginContext` offers for them.
+
 export { type ConfigDefaultsContext, queryExecutors } from "../plugin/plugin.ts";
 export type * from "../plugin/rpc.ts";
 export * from "../plugin/server.ts";
 
 // RPC: calls, handlers and connections.
+
 export * from "../endpoints/dispatch/method.ts";
 export { readHandler, readHandlers } from "../endpoints/dispatch/read-method.ts";
 export { callOnce, RpcClient } from "../rpc/client.ts";
 export { firstByte } from "../rpc/first-byte.ts";
 export type { RpcHandler } from "../rpc/server.ts";
-export { callBytesMax, type CallOutcome } from "../serf/calls.ts";
+export { type CallOutcome, callBytesMax } from "../serf/calls.ts";
 
 // RPC: MessagePack, and the structs that methods share.
+
 export { Fields } from "../codec/fields.ts";
 export { decode, depthMax, type Encodable, encode, encodeListInSteps, Float, Malformed, type Value } from "../codec/msgpack.ts";
 export { decodeQueryMeta, decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../endpoints/wire/query-options.ts";
@@ -27,9 +30,9 @@ export {
   findNonDefaultTenancyField,
 } from "../endpoints/wire/records.ts";
 export {
-  jsonObjectToMsgpackMap,
   encodeMap,
   encodeTime,
+  jsonObjectToMsgpackMap,
   nanoseconds,
   type Struct,
   structsField,
@@ -37,22 +40,24 @@ export {
 } from "../endpoints/wire/values.ts";
 
 // The catalog: keys, watches and filter expressions.
-export { withJitter } from "../time/waiters.ts";
+
 export { readCacheKey } from "../api/read-key.ts";
 export { Catalog } from "../catalog/catalog.ts";
-export type { RecordShape } from "../schema/table.ts";
-export { list, map, struct, text } from "../schema/schema.ts";
-export { compileFilter, type Predicate, filterErrorPrefix } from "../catalog/filter/filter.ts";
-export { validateUuid, validateLookupId } from "../catalog/model/uuid.ts";
+export { compileFilter, filterErrorPrefix, type Predicate } from "../catalog/filter/filter.ts";
+export { validateLookupId, validateUuid } from "../catalog/model/uuid.ts";
 export { caseInsensitiveKey } from "../catalog/tables/table.ts";
-export { foldCase } from "../types/names.ts";
 export { topics, type Unwatch } from "../catalog/tables/watch.ts";
+export { list, map, struct, text } from "../schema/schema.ts";
+export type { RecordShape } from "../schema/table.ts";
+export { withJitter } from "../time/waiters.ts";
+export { foldCase } from "../types/names.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
+
 export { type CloseReason, healthQueryForSubscription, type SubscriptionKey } from "../endpoints/subscribe.ts";
 export {
-  type InstanceChange,
   type ChangeEncoding,
+  type InstanceChange,
   type ServiceHealthFeed,
   serviceInstanceKey,
   stateReplacedReason,
@@ -61,7 +66,8 @@ export { batchesOf, type EventWriter } from "./server/subscriptions/subscriber.t
 export { Subscriptions } from "./server/subscriptions/subscriptions.ts";
 
 // The configuration, also before it is checked (for `Plugin.configDefaults`).
-export { type AclConfig, defaultIntentionAction, isPrimaryDatacenter, datacenterStoresTokens } from "../config/acl.ts";
+
+export { type AclConfig, datacenterStoresTokens, defaultIntentionAction, isPrimaryDatacenter } from "../config/acl.ts";
 export type { Setting, Settings } from "../config/schema/decode.ts";
 export { defaultSettings } from "../config/schema/defaults.ts";
 export { configError, Values } from "../config/schema/values.ts";
@@ -69,73 +75,79 @@ export { requireWritable } from "../config/snapshot-copy.ts";
 export { buildTlsAndAutoEncrypt } from "../config/tls.ts";
 
 // Parts of the agent: servers among the members, check output, replication from the primary.
-export { serverOf } from "./members/servers.ts";
+
 export { truncateOutput } from "./checks/output.ts";
 export * from "./leader/replication.ts";
+export { serverOf } from "./members/servers.ts";
 
 // ACLs: checking the permissions of a caller.
+
 export { isUnknownTokenError, permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
-export { CallerFactory, hasExpired } from "./acl/callers.ts";
 export { authorizeRequest, requirePermissions } from "../api/admit.ts";
 export { catalogSyncTokenOf } from "../api/local.ts";
 export {
-  permissionForLocalCheck,
   confirmDeregistration,
+  permissionForLocalCheck,
   permissionForLocalNode,
   permissionForLocalService,
 } from "../api/local-access.ts";
 export { tokenForRemote } from "../api/remote-datacenter.ts";
+export { CallerFactory, hasExpired } from "./acl/callers.ts";
 
 // ACLs: rules and how they are compiled.
-export { type Action, normalizeResourceName, isNamedResource, aclResources, type Rule } from "../acl/authorizer.ts";
+
+export { type Action, aclResources, isNamedResource, normalizeResourceName, type Rule } from "../acl/authorizer.ts";
 export { mergeRules, ruleKeyOf, withImpliedIntentions } from "../acl/compile.ts";
-export { appliesInDatacenter, tokenRulesInDatacenter, type TokenRuleSource, ruleSourcesOf } from "../acl/grants.ts";
+export { appliesInDatacenter, ruleSourcesOf, type TokenRuleSource, tokenRulesInDatacenter } from "../acl/grants.ts";
 export { permits } from "../acl/rule-index.ts";
 export { checkNewRules } from "../acl/rules.ts";
 export { type Template, templates } from "../acl/templates.ts";
 export { hclQuote, translateRules } from "../acl/translate.ts";
 
 // ACLs: records in the catalog and in RPC.
+
 export { anonymousToken, readOnlyPolicyId } from "../acl/acl.ts";
 export { hashSecret, hiddenSecret } from "../acl/secrets.ts";
 export {
   type AclRecordInput,
   decodeAclRecordInput,
+  encodeAclStruct,
   type StructReader,
   type StructWriter,
-  encodeAclStruct,
 } from "../acl/structs.ts";
 export * from "../acl/tokens.ts";
 export { bootstrapResetMessage } from "../catalog/apply/acl.ts";
 export * from "../catalog/model/acl-records.ts";
 export { aclTableNames } from "../catalog/tables/acl-tables.ts";
 export {
-  aclReadMethods,
-  requireAtMostOneTokenFilter,
   aclBatchReadCall,
+  aclReadMethods,
   type BatchReadableAclTable,
+  requireAtMostOneTokenFilter,
 } from "../endpoints/acl-reads.ts";
 export { ownTokenCall } from "../endpoints/acl-resolve.ts";
 export * from "../endpoints/wire/acl.ts";
 
 // Connect: certificates and their CA.
-export { rootName, publicCaRoots } from "../catalog/apply/connect-ca.ts";
+
+export { publicCaRoots, rootName } from "../catalog/apply/connect-ca.ts";
 export type { CaFields, CaRecord, CaRoot } from "../catalog/model/ca-records.ts";
 export { findBlock } from "../codec/pem.ts";
 export {
   type CaConfiguration,
-  type ParsedCaSettings,
   defaultCaConfiguration,
   initialCaConfiguration,
+  type ParsedCaSettings,
   parseCaSettings,
 } from "../connect/ca-settings.ts";
-export { isDnsName, validityForTtl, formatColonHex } from "../connect/connect.ts";
+export { formatColonHex, isDnsName, validityForTtl } from "../connect/connect.ts";
 export * from "../connect/spiffe.ts";
-export { caRoots, decodeCaConfiguration, decodeRoots, caRootsToStruct } from "../endpoints/connect-ca.ts";
+export { caRoots, caRootsToStruct, decodeCaConfiguration, decodeRoots } from "../endpoints/connect-ca.ts";
 
 // Connect: intentions.
+
 export * from "../api/intentions.ts";
 export { checkMatchNameLimit } from "../catalog/query/intentions.ts";
 export type { IntentionDraft } from "../connect/intention-rules.ts";
@@ -144,46 +156,50 @@ export { intentionsKind } from "../connect/service-intentions.ts";
 export { intentionApplyHandler } from "../endpoints/intention.ts";
 
 // Connect: config entries and discovery chains.
+
+export { checkBootstrapEntries } from "../config/bootstrap-entries.ts";
 export {
   type ConfigEntry,
+  canonicalEntryName,
   hashOf,
   type IntentionPermission as RequestPermission,
-  canonicalEntryName,
 } from "../connect/config-entries.ts";
 export { type ChainOverrides, chainShape, overridesShape } from "../connect/discovery-chain.ts";
 export { decodeStruct, requireEntryKind } from "../connect/entry-decode.ts";
 export { stringifyByShape } from "../connect/entry-json.ts";
 export { normalizeAndValidateEntry, parseEntry } from "../connect/entry-rules.ts";
-export { entryKinds, entryShapes, isEntryKind, unsupportedEntryKinds, l7IntentionShape } from "../connect/entry-schema.ts";
-export { checkBootstrapEntries } from "../config/bootstrap-entries.ts";
+export { entryKinds, entryShapes, isEntryKind, l7IntentionShape, unsupportedEntryKinds } from "../connect/entry-schema.ts";
 export { meshHandlers } from "../endpoints/config-entry.ts";
 export { discoveryChain } from "../endpoints/discovery-chain.ts";
 
 // Prepared queries.
+
 export * from "../api/prepared-queries.ts";
-export { failoverDatacenters, preparedQueryToJson, preparedQueryFromJson } from "../catalog/model/prepared-query-fields.ts";
+export { failoverDatacenters, preparedQueryFromJson, preparedQueryToJson } from "../catalog/model/prepared-query-fields.ts";
 export { decodeQuery, encodeQuery } from "../endpoints/prepared-query.ts";
 
 // Connect and prepared queries: their records, and the fields that later Consuls added.
+
 export {
   type ConfigEntryRecord,
   type ConnectCommand,
   type IntentionRecord,
   type PreparedQuery,
-  type ServiceQuery,
   requireVisible,
+  type ServiceQuery,
 } from "../catalog/model/connect-records.ts";
 export {
+  tenancyFields,
   unsupportedIntentionFields,
   unsupportedQueryTargetFields,
-  tenancyFields,
 } from "../config/definitions/unsupported-fields.ts";
 
 // Join codes.
+
 export {
   describeIssuer,
-  isOnLoopback,
   type Issuer,
+  isOnLoopback,
   type JoinCode,
   parseCode,
   rejectJoinCodeAsAddress,
@@ -192,6 +208,7 @@ export * from "../acl/join-code-exchange.ts";
 export * from "../catalog/model/join-code-records.ts";
 
 // Types and utilities of the lower layers that `proconsul/plugin` does not have.
+
 export type { Caller } from "../acl/acl.ts";
 export type { Authorizer } from "../acl/authorizer.ts";
 export { type AclApi, untilPermissionsChange } from "../api/acl.ts";
@@ -202,13 +219,13 @@ export { aclActionOf, httpRequestOf, type Repair, type RepairApi, type RepairRes
 export {
   type BlockingOptions,
   type Consistency,
+  effectiveWait,
   type ReadMeta,
   type ReadOptions,
-  effectiveWait,
   type WriteOptions,
 } from "../api/store.ts";
 export type { Command, CommandResult, JoinCodeCommand } from "../catalog/model/commands.ts";
-export type { QueryResults, ResultItemOf, QueryOf } from "../catalog/model/queries.ts";
+export type { QueryOf, QueryResults, ResultItemOf } from "../catalog/model/queries.ts";
 export type { CheckServiceNode, Indexed } from "../catalog/model/records.ts";
 export { formatDuration } from "../go/duration.ts";
 export { parseHttpUrl } from "../go/http-url.ts";
@@ -219,7 +236,6 @@ export { goQuote } from "../go/text.ts";
 export { repairApi } from "../plugin/plugin.ts";
 export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
-  randomBelow,
   type FileStore,
   type Http2,
   type Http2Headers,
@@ -227,16 +243,17 @@ export {
   type Http2Stream,
   type Metrics,
   type Random,
+  randomBelow,
   shuffle,
 } from "../ports/mod.ts";
 export { type SharedTurns, Turns } from "../time/turns.ts";
-export { type TimeBudgetCharge, TimeBudget, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
-export { LruCache } from "../types/lru-cache.ts";
+export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
 export { filterBudget } from "../types/budget.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
 export { rejected } from "../types/errors.ts";
 export { FairSemaphore } from "../types/fair-semaphore.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
+export { LruCache } from "../types/lru-cache.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
 export { jsonBodyLimits } from "../types/work-limits.ts";

@@ -2,24 +2,25 @@
  * The two roles of an agent. A server holds the catalog (core/agent/server), and a client asks a
  * server (core/agent/client). All other parts of an agent are the same for both.
  */
-import type { StringMap } from "../types/json.ts";
-import type { AgentConfig } from "../config/config.ts";
+
 import type { DenialLog } from "../acl/denials.ts";
+import { permissionsTo } from "../acl/operations.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
-import type { AutopilotApi } from "../api/autopilot.ts";
-import type { Member, InternalClusterApi } from "../api/cluster.ts";
-import type { KeyringApi } from "../api/keyring.ts";
+import { type AuthorizationContext, authorizeRequest } from "../api/admit.ts";
 import type { SnapshotApi } from "../api/archive.ts";
+import type { AutopilotApi } from "../api/autopilot.ts";
+import type { InternalClusterApi, Member } from "../api/cluster.ts";
+import type { KeyringApi } from "../api/keyring.ts";
 import type { StoreApi } from "../api/store.ts";
+import type { AgentConfig } from "../config/config.ts";
+import type { PluginContext } from "../plugin/plugin.ts";
+import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
-import type { PluginContext } from "../plugin/plugin.ts";
-import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
-import type { MembersOptions } from "./members/members.ts";
-import { permissionsTo } from "../acl/operations.ts";
-import { authorizeRequest, type AuthorizationContext } from "../api/admit.ts";
 import type { CacheBudget } from "../types/cache-budget.ts";
+import type { StringMap } from "../types/json.ts";
+import type { MembersOptions } from "./members/members.ts";
 
 export interface Role {
   /** Here and in `store`, a caller without a secret is anonymous. The agent adds its own tokens. */

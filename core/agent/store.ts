@@ -7,23 +7,23 @@
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
 import type { AgentTokensApi } from "../api/acl.ts";
-import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { QueryResults, QueryKind, QueryOf } from "../catalog/model/queries.ts";
-import type { AgentConfig } from "../config/config.ts";
 import type {
   BlockingOptions,
+  CachedResult,
   Consistency,
   ReadMeta,
   ReadOptions,
-  CachedResult,
   SharedRead,
   StoreApi,
   WriteOptions,
 } from "../api/store.ts";
+import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
-import { AgentError } from "../types/errors.ts";
 import { RateLimit } from "../time/rate-limit.ts";
+import { AgentError } from "../types/errors.ts";
 import type { Reboot } from "./local/reboot.ts";
 
 export interface AgentStoreOptions {

@@ -1,6 +1,7 @@
 /** The permissions of callers, and the tokens with which the agent itself calls. */
+
+import { type Caller, unrestrictedCaller } from "../acl/acl.ts";
 import type { Permission } from "../acl/authorizer.ts";
-import { unrestrictedCaller, type Caller } from "../acl/acl.ts";
 import type { AgentTokenKind } from "../config/acl.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";

@@ -12,10 +12,12 @@
  * admit.ts, local-access.ts and remote-datacenter.ts check tokens outside the store. Each other
  * file has the types and rules of the feature that it is named after.
  */
-import type { StringMap } from "../types/json.ts";
+
 import type { Change } from "../catalog/model/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { AgentTls } from "../tls/tls.ts";
+import type { CacheBudget } from "../types/cache-budget.ts";
+import type { StringMap } from "../types/json.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
@@ -27,7 +29,6 @@ import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { StoreApi } from "./store.ts";
-import type { CacheBudget } from "../types/cache-budget.ts";
 
 /**
  * The running agent. A server serves these calls from its own catalog, and a client agent sends

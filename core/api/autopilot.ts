@@ -1,8 +1,8 @@
 /** Autopilot: how the leader manages the servers of its cluster. */
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/model/records.ts";
-import type { Member } from "./cluster.ts";
 import type { DiskSpace } from "../ports/storage.ts";
 import type { EpochMillis, LogIndex, Millis, Term } from "../types/ids.ts";
+import type { Member } from "./cluster.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 
 /**

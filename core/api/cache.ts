@@ -1,9 +1,9 @@
 /**
  * Answers that an agent caches, for callers that accept an old one (docs/reference/cache.md).
  */
-import type { QueryResults, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
 import type { Millis } from "../types/ids.ts";
-import type { BlockingOptions, ReadMeta, ReadOptions, CachedResult, SharedRead } from "./store.ts";
+import type { BlockingOptions, CachedResult, ReadMeta, ReadOptions, SharedRead } from "./store.ts";
 
 export interface CacheMeta {
   /** Whether the answer was there before the question. A read that has waited is no hit. */

@@ -11,11 +11,11 @@ import {
   type Change,
   type ChangeSelection,
   type Cursor,
-  parseStartPosition,
   parseChangeKinds,
+  parseStartPosition,
   type StartPosition,
 } from "../catalog/model/changes.ts";
-import type { ResultItemOf, QueryOf } from "../catalog/model/queries.ts";
+import type { QueryOf, ResultItemOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
@@ -25,7 +25,7 @@ import { AgentError, type ErrorCode, isServerOutageError } from "../types/errors
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { finish, type Steps } from "../types/steps.ts";
 import { readCacheKey } from "./read-key.ts";
-import type { ReadOptions, CachedResult, SharedRead, StoreApi } from "./store.ts";
+import type { CachedResult, ReadOptions, SharedRead, StoreApi } from "./store.ts";
 
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale">> {
   /**

@@ -1,16 +1,17 @@
 /** Members of the cluster, joining and leaving, and the Raft peers. */
-import type { Coordinate } from "../types/coordinate.ts";
+
+import type { ListenAddress } from "../config/config.ts";
 import type { FailureDetectorReport } from "../serf/evidence.ts";
 import type { Member } from "../serf/member.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import type { LogIndex } from "../types/ids.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
-import type { ListenAddress } from "../config/config.ts";
 
 export {
+  emptyFailureDetectorReport,
+  type FailureDetectorReport,
   type SuspicionReport,
   type SuspicionReportCause,
-  type FailureDetectorReport,
-  emptyFailureDetectorReport,
 } from "../serf/evidence.ts";
 export type { Member } from "../serf/member.ts";
 

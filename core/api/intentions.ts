@@ -1,7 +1,7 @@
 /** Turns requests about intentions into commands, for the HTTP API and the server port alike. */
 import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
-import { type IntentionDraft, buildIntentionWithId, buildIntentionWithoutId } from "../connect/intention-rules.ts";
+import { buildIntentionWithId, buildIntentionWithoutId, type IntentionDraft } from "../connect/intention-rules.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
 import { type AgentError, rejected } from "../types/errors.ts";

@@ -2,15 +2,16 @@
  * The permissions for an agent's own services and checks. `LocalApi` trusts its callers, so the
  * HTTP API and repairs demand these first.
  */
-import type { Permission } from "../acl/authorizer.ts";
+
 import type { Caller } from "../acl/acl.ts";
+import type { Permission } from "../acl/authorizer.ts";
+import { permissionsForService } from "../acl/operations.ts";
 import { maintenanceTargetOf } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../config/definitions/definitions.ts";
 import { hasErrorCode } from "../types/errors.ts";
+import { sameName } from "../types/names.ts";
 import type { AgentApi } from "./agent.ts";
 import { type PermissionGuard, unknownIdError } from "./local.ts";
-import { permissionsForService } from "../acl/operations.ts";
-import { sameName } from "../types/names.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";

@@ -2,24 +2,25 @@
  * Prepared queries. The store keeps and explains them. Executing one is more than a read of the
  * store, because it needs randomness and other datacenters: a plugin does that (`queryExecutors`).
  */
-import { renderQueryTemplate } from "../catalog/model/prepared-query-template.ts";
-import type { QueryResults, QueryOf } from "../catalog/model/queries.ts";
-import type { CheckServiceNode } from "../catalog/model/records.ts";
+
 import { nonExistentMessage } from "../catalog/model/command-rejected.ts";
 import {
+  type ConnectCommand,
+  isNamedOrTemplateQuery,
   type PreparedQuery,
   type PreparedQueryRecord,
-  isNamedOrTemplateQuery,
-  type ConnectCommand,
   requireVisible,
 } from "../catalog/model/connect-records.ts";
+import { renderQueryTemplate } from "../catalog/model/prepared-query-template.ts";
+import type { QueryOf, QueryResults } from "../catalog/model/queries.ts";
+import type { CheckServiceNode } from "../catalog/model/records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { parseDuration } from "../go/duration.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
 import { AgentError, rejected } from "../types/errors.ts";
 import { preparedQueryJsonLengthMax, preparedQueryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
-import { validateMetadata } from "../catalog/model/validate-service.ts";
 
 export interface QueryExecutor {
   /** Never blocks. Rejects with `not-found` for an unknown query, and as `store.read` does. */

@@ -1,13 +1,13 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type {
-  QueryResults,
   Evaluation,
-  ResultItemOf,
-  StreamedEvaluation,
   Query,
   QueryKind,
   QueryOf,
+  QueryResults,
+  ResultItemOf,
+  StreamedEvaluation,
 } from "../catalog/model/queries.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";

@@ -12,8 +12,6 @@
  */
 import type { RestoreOptions, SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta, StoreApi } from "../api/store.ts";
-import type { RaftServer } from "../raft/messages.ts";
-import type { LogIndex, Term } from "../types/ids.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../catalog/snapshot/restore.ts";
@@ -21,17 +19,19 @@ import type { CatalogSnapshot } from "../catalog/snapshot/snapshot.ts";
 import { inBlocks } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../ports/mod.ts";
+import type { RaftServer } from "../raft/messages.ts";
 import { type WatchMemory, withTransferLimits } from "../time/transfer.ts";
 import { piecesInTurns } from "../time/turns.ts";
 import { type ByteContent, type Bytes, concat, piecesOf } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
+import type { LogIndex, Term } from "../types/ids.ts";
 import { proconsulVersion } from "../version.ts";
-import { withDefaultCa } from "./read-state.ts";
 import { limitArchiveSize, stateBytesMax, writeArchive } from "./format.ts";
+import { withDefaultCa } from "./read-state.ts";
 import {
   type ArchiveSource,
-  openArchive,
   formatDroppedRecords,
+  openArchive,
   readAsCatalogSnapshot,
   requireRestorable,
   type VerifiedArchive,

@@ -4,13 +4,13 @@
 import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";
 import { Malformed, type Value } from "../codec/msgpack.ts";
-import { type CaConfiguration, validateCaConfiguration, parseCaSettings } from "../connect/ca-settings.ts";
-import { decodeCaConfiguration, decodeRoot, caRootToStruct } from "../endpoints/connect-ca.ts";
+import { type CaConfiguration, parseCaSettings, validateCaConfiguration } from "../connect/ca-settings.ts";
+import { formatColonHex } from "../connect/connect.ts";
+import { caRootToStruct, decodeCaConfiguration, decodeRoot } from "../endpoints/connect-ca.ts";
 import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
 import { type ConsulRecord, encodeFreeFormConfig, recordType, restoreFreeFormConfig } from "./consul-records.ts";
-import { formatColonHex } from "../connect/connect.ts";
 
 const recordsMax = 1024;
 /** WebCrypto lacks the curve P-224. */

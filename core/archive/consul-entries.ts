@@ -14,22 +14,22 @@ import { Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { entryShapes } from "../connect/entry-schema.ts";
 import { toLegacyIntention } from "../connect/intentions.ts";
-import { entryFromIntentions, intentionsKind, intentionsFromEntry } from "../connect/service-intentions.ts";
-import { encodeEntryRecord, decodeEntryRequest } from "../endpoints/wire/config-entry.ts";
+import { entryFromIntentions, intentionsFromEntry, intentionsKind } from "../connect/service-intentions.ts";
+import { decodeEntryRequest, encodeEntryRecord } from "../endpoints/wire/config-entry.ts";
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
 import { packValues, Unpacker, unpackArgs } from "../rpc/packed.ts";
 import type { JsonObject } from "../types/json.ts";
+import { NameMap } from "../types/names.ts";
 import { deepEqual } from "../types/same.ts";
 import {
+  type ConsulRecord,
   encodeExtensionRows,
   extensionField,
-  type ConsulRecord,
-  recordType,
   type Row,
+  recordType,
   type TranslatedRecord,
   withoutNulls,
 } from "./consul-records.ts";
-import { NameMap } from "../types/names.ts";
 
 /** The kinds that Proconsul keeps, and Consul 1.8 does not know. */
 const kindsAfterConsul18: ReadonlySet<string> = new Set(["mesh", "jwt-provider"]);

@@ -9,16 +9,16 @@
  */
 import type { AclTable } from "../catalog/model/acl-records.ts";
 import type { Topic } from "../catalog/model/queries.ts";
-import { encodeRowFrames, decodeSnapshotFrame } from "../catalog/snapshot/snapshot.ts";
+import { decodeSnapshotFrame, encodeRowFrames } from "../catalog/snapshot/snapshot.ts";
 import { topics } from "../catalog/tables/watch.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
+import { findNonDefaultTenancyField } from "../endpoints/wire/records.ts";
 import { jsonObjectToMsgpackMap, type Struct } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import { findNonDefaultTenancyField } from "../endpoints/wire/records.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
 /** A row as a snapshot of the catalog has it. */

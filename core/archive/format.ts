@@ -11,10 +11,10 @@
 import { splitIntoChunks } from "../codec/byte-transform.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type ByteContent, type Bytes, emptyBytes, equalBytes, concat, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, concat, emptyBytes, equalBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
-import { type TarEntry, tarEnd, tarHeader, TarError, tarPadding, TarReader } from "./tar.ts";
+import { type TarEntry, TarError, TarReader, tarEnd, tarHeader, tarPadding } from "./tar.ts";
 
 /** The largest compressed archive file. The server that restores it holds it in memory. */
 export const archiveBytesMax = 512 * 1024 * 1024;

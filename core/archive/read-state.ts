@@ -28,7 +28,7 @@ import {
   decodeServiceRecord,
   decodeSession,
 } from "../endpoints/wire/records.ts";
-import { strictUtf8Field, optionalStructField, decodeStructList, structsField } from "../endpoints/wire/values.ts";
+import { decodeStructList, optionalStructField, strictUtf8Field, structsField } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
@@ -38,14 +38,14 @@ import { ConsulCaReader } from "./consul-ca.ts";
 import { translateConfigEntry, translateIntention } from "./consul-entries.ts";
 import {
   aclRecordType,
-  extensionField,
   decodeExtensionRows,
+  extensionField,
+  type Row,
   recordType,
   requireDefaultTenancy,
-  type Row,
-  topicOfIndexKey,
-  type TranslatedRecord,
   restoreFreeFormConfig,
+  type TranslatedRecord,
+  topicOfIndexKey,
 } from "./consul-records.ts";
 
 /** The limits for one record. A KV pair may be as large as Consul allows any request to be. */

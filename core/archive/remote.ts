@@ -3,6 +3,7 @@
  * another datacenter.
  */
 import type { RestoreOptions, SavedSnapshot, SaveOptions, SnapshotApi } from "../api/archive.ts";
+import { passVerified } from "../codec/pipe.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { ByteStream } from "../ports/streams.ts";
@@ -11,7 +12,6 @@ import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { decompressArchive } from "./format.ts";
-import { passVerified } from "../codec/pipe.ts";
 import { fetchSnapshot, pushSnapshot } from "./stream.ts";
 
 export interface RemoteSnapshotApiOptions {

@@ -5,21 +5,22 @@
  *   save     ► first byte 5, request, end     ◄ response, the gzip file, end
  *   restore  ► first byte 5, request, the gzip file, end          ◄ response
  */
-import { splitIntoChunks } from "../codec/byte-transform.ts";
-import { encode } from "../codec/msgpack.ts";
-import { Fields } from "../codec/fields.ts";
-import { ValueReader } from "../codec/value-stream.ts";
+
 import type { SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta } from "../api/store.ts";
+import { splitIntoChunks } from "../codec/byte-transform.ts";
+import { Fields } from "../codec/fields.ts";
+import { encode } from "../codec/msgpack.ts";
+import { ValueReader } from "../codec/value-stream.ts";
+import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
+import { errorFromText } from "../rpc/client.ts";
+import { firstByte } from "../rpc/first-byte.ts";
 import { transferStallMax } from "../time/transfer.ts";
 import { type ByteContent, type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
-import { errorFromText } from "../rpc/client.ts";
-import { firstByte } from "../rpc/first-byte.ts";
 import { limitArchiveSize } from "./format.ts";
 
 const operation = { save: 0, restore: 1 } as const;

@@ -2,6 +2,7 @@
 import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
+import { Pipe } from "../codec/pipe.ts";
 import type { ByteSource } from "../codec/value-stream.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../ports/mod.ts";
@@ -11,7 +12,6 @@ import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { type StoredRecord, visitRecords } from "./inspect.ts";
-import { Pipe } from "../codec/pipe.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */

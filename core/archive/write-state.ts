@@ -23,18 +23,18 @@ import type { Struct } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { isZeroValue } from "../types/json.ts";
 import { encodeCaRecords } from "./consul-ca.ts";
 import { encodeEntriesAndIntentions } from "./consul-entries.ts";
 import {
   aclRecordType,
-  extensionField,
-  encodeExtensionRows,
   type ConsulRecord,
+  encodeExtensionRows,
   encodeFreeFormConfig,
+  extensionField,
   indexKeyOfTopic,
   recordType,
 } from "./consul-records.ts";
-import { isZeroValue } from "../types/json.ts";
 
 /** Yields the state in pieces. Equal snapshots give equal bytes. */
 export function writeState(snapshot: CatalogSnapshot, crypto: Crypto, hasNewerConsulInWan = false): Generator<Bytes> {

@@ -30,30 +30,39 @@
  *
  * Tests: tests/core/catalog, tests/cases/catalog.
  */
-import type { JoinCodeRecord } from "./model/join-code-records.ts";
+
 import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { writeTxnTreesMax } from "../types/work-limits.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";
-import type { RecordChange, Retention } from "./model/changes.ts";
-import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
-import { updateCoordinates } from "./apply/coordinates.ts";
-import type { RemovalLog } from "./tables/removal-log.ts";
-import { evaluate, evaluateLong, hasLongResult, lowestIndex } from "./query/definitions.ts";
-import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
 import { checkCommandLimits } from "./apply/command-limits.ts";
+import { updateCoordinates } from "./apply/coordinates.ts";
 import { growsState } from "./apply/growth.ts";
+import { findIntention } from "./apply/intentions.ts";
 import { applyJoinCode } from "./apply/join-codes.ts";
 import { applyKv } from "./apply/kv.ts";
 import { deregister, findNodeById, register } from "./apply/nodes.ts";
-import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "./model/queries.ts";
-import type { CaRecord } from "./model/ca-records.ts";
-import type { AutopilotRecord, CheckRecord, LeaderTime, LockDelay, NodeRecord } from "./model/records.ts";
-import { CommandRejected } from "./model/command-rejected.ts";
-import { pruneKvHistory, recordChanges, setHistoryRule, applyLeaderAndRetention } from "./apply/record-changes.ts";
-import { nextPreparatoryCommands } from "./apply/split.ts";
+import { endOutagesOfRecoveredServices } from "./apply/outages.ts";
 import { PreconditionRecorder, preconditionsHold } from "./apply/preconditions.ts";
+import { applyLeaderAndRetention, pruneKvHistory, recordChanges, setHistoryRule } from "./apply/record-changes.ts";
 import { createSession, endSession } from "./apply/sessions.ts";
+import { nextPreparatoryCommands } from "./apply/split.ts";
+import { runTxn, TreeReadBudget } from "./apply/txn.ts";
+import { applyConnect } from "./connect-commands.ts";
+import type { CaRecord } from "./model/ca-records.ts";
+import type { RecordChange, Retention } from "./model/changes.ts";
+import { CommandRejected } from "./model/command-rejected.ts";
+import type { Command, CommandResult, RestoreCommand } from "./model/commands.ts";
+import type { JoinCodeRecord } from "./model/join-code-records.ts";
+import type { Evaluation, Query, QueryKind, QueryOf, QueryResults, StreamedEvaluation } from "./model/queries.ts";
+import type { AutopilotRecord, CheckRecord, LeaderTime, LockDelay, NodeRecord } from "./model/records.ts";
+import type { ResultFilter } from "./model/result-filter.ts";
+import type { RowLookup } from "./model/rows.ts";
+import { idKey } from "./model/uuid.ts";
+import { evaluate, evaluateLong, hasLongResult, lowestIndex } from "./query/definitions.ts";
+import { rateCatalog } from "./query/health.ts";
+import { type InstanceLookup, instanceLookup } from "./query/instances.ts";
 import { PendingRestore } from "./snapshot/restore.ts";
 import {
   type CatalogSnapshot,
@@ -63,18 +72,10 @@ import {
   stateHash,
   takeSnapshot,
 } from "./snapshot/snapshot.ts";
+import type { RemovalLog } from "./tables/removal-log.ts";
 import { caseInsensitiveKey } from "./tables/table.ts";
 import { Tables } from "./tables/tables.ts";
-import { runTxn, TreeReadBudget } from "./apply/txn.ts";
-import { writeTxnTreesMax } from "../types/work-limits.ts";
 import { topics, Watches } from "./tables/watch.ts";
-import type { ResultFilter } from "./model/result-filter.ts";
-import { applyConnect } from "./connect-commands.ts";
-import type { RowLookup } from "./model/rows.ts";
-import { findIntention } from "./apply/intentions.ts";
-import { idKey } from "./model/uuid.ts";
-import { endOutagesOfRecoveredServices } from "./apply/outages.ts";
-import { rateCatalog } from "./query/health.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a

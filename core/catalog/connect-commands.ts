@@ -5,11 +5,11 @@
  */
 import { unreachable } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import type { Command, CommandResult } from "./model/commands.ts";
 import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
 import { createCa, replaceCa } from "./apply/connect-ca.ts";
 import { deleteIntention, entryWithIntention, findIntention, intentionBetween, putIntention } from "./apply/intentions.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./apply/prepared-queries.ts";
+import type { Command, CommandResult } from "./model/commands.ts";
 import type { ConnectCommand } from "./model/connect-records.ts";
 import type { Tables } from "./tables/tables.ts";
 

@@ -3,8 +3,8 @@
  * unknown fields are ignored.
  */
 import type { Bytes } from "../types/bytes.ts";
-import { LazyDecodedMap, isMap, Malformed, decodeShortText, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 import { isUint64 } from "../types/ids.ts";
+import { decodeShortText, isMap, LazyDecodedMap, Malformed, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 
 const nothing: ValueMap = new Map();
 

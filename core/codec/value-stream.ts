@@ -1,7 +1,7 @@
 /** Reads bytes and MessagePack values from a connection while they arrive. */
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import { decode, decodeAll, decodeKeyValuePairs, type DecodeLimits, Encoded, Malformed, type Value } from "./msgpack.ts";
+import { type DecodeLimits, decode, decodeAll, decodeKeyValuePairs, Encoded, Malformed, type Value } from "./msgpack.ts";
 
 /** The reading half of a connection. `read` returns the next bytes, or undefined at the end. */
 export interface ByteSource {

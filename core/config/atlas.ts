@@ -1,6 +1,6 @@
 /** The keys of Atlas, which Consul had before 1.0. Here they stand for an entry of `retry_join`. */
 import type { Host } from "../ports/host.ts";
-import { parseRendezvousUrl, infrastructureNamePattern } from "./atlas-names.ts";
+import { infrastructureNamePattern, parseRendezvousUrl } from "./atlas-names.ts";
 import { formatAutoJoinEntry } from "./discovery-text.ts";
 import { configError, type Values } from "./schema/values.ts";
 

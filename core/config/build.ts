@@ -5,29 +5,30 @@
  * Problems with single values are collected and reported together. A problem that leaves no usable
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
-import { invalidLogLevelMessage, parseLogLevel } from "./log-level.ts";
-import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
+
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
+import type { GossipConfig } from "../swim/config.ts";
+import { messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { buildAclConfig } from "./acl.ts";
-import { buildConnectConfig } from "./connect.ts";
-import { buildTlsAndAutoEncrypt } from "./tls.ts";
-import { type NetworkInterfaceSource, listenAddresses } from "./addresses/addresses.ts";
-import { atlasJoinEntries, type AtlasOptions } from "./atlas.ts";
+import { listenAddresses, type NetworkInterfaceSource } from "./addresses/addresses.ts";
+import { expandTemplate } from "./addresses/sockaddr.ts";
+import { type AtlasOptions, atlasJoinEntries } from "./atlas.ts";
+import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
-import type { GossipConfig } from "../swim/config.ts";
-import type { Settings } from "./schema/decode.ts";
+import { buildConnectConfig } from "./connect.ts";
 import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
 import { checkFromFile, localityOf, serviceFromFile } from "./definitions-from-file.ts";
-import { bindAndAdvertiseAddresses, portMax, portsOf } from "./network.ts";
-import { expandTemplate } from "./addresses/sockaddr.ts";
-import { messageOf } from "../types/errors.ts";
 import { isAutoJoinEntry, parseAutoJoinEntry } from "./discovery-text.ts";
+import { invalidLogLevelMessage, parseLogLevel } from "./log-level.ts";
+import { bindAndAdvertiseAddresses, portMax, portsOf } from "./network.ts";
 import { buildHistoryRetention } from "./retention.ts";
+import type { Settings } from "./schema/decode.ts";
 import { configError, Values } from "./schema/values.ts";
+import { buildTlsAndAutoEncrypt } from "./tls.ts";
 
 export interface BuildOptions {
   readonly host: NetworkInterfaceSource & AtlasOptions["host"] & { hostname(): string };

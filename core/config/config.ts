@@ -3,19 +3,20 @@
  * checked. Each field is named after its key in the configuration file, in camelCase;
  * core/config/schema/keys.ts lists all keys. Durations are in milliseconds.
  */
+
+import type { Retention } from "../catalog/model/changes.ts";
 import type { Locality } from "../catalog/model/records.ts";
-import type { GossipConfig } from "../swim/config.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
+import type { UnixSocketPermissions } from "../ports/http.ts";
+import type { GossipConfig } from "../swim/config.ts";
+import type { Millis } from "../types/ids.ts";
+import type { StringMap } from "../types/json.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses/addresses.ts";
 import type { ConnectConfig } from "./connect.ts";
-import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
-import type { PluginEntry } from "./plugins.ts";
-import type { Retention } from "../catalog/model/changes.ts";
-import type { UnixSocketPermissions } from "../ports/http.ts";
-import type { StringMap } from "../types/json.ts";
-import type { Millis } from "../types/ids.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
+import type { PluginEntry } from "./plugins.ts";
+import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 
 /** The agent's validated configuration, with all defaults. Durations are in milliseconds. */
 export interface AgentConfig {

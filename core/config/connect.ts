@@ -1,6 +1,6 @@
 /** The block `connect`. */
 import { validateUuid } from "../catalog/model/uuid.ts";
-import { type AgentCaConfig, validateCaConfiguration, initialCaConfiguration } from "../connect/ca-settings.ts";
+import { type AgentCaConfig, initialCaConfiguration, validateCaConfiguration } from "../connect/ca-settings.ts";
 import { AgentError } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Values } from "./schema/values.ts";

@@ -2,13 +2,14 @@
  * Services and checks as a program gives them. The decoder of configuration files reads them,
  * because no compiler checks a caller in JavaScript.
  */
-import { decodeDefinition, type Settings } from "./schema/decode.ts";
-import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";
-import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
+
 import { AgentError } from "../types/errors.ts";
 import { isObject, type Json } from "../types/json.ts";
 import { type Duration, type InBothCases, json, port } from "../types/rules.ts";
 import { parseArgument } from "./arguments.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
+import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";
+import { decodeDefinition, type Settings } from "./schema/decode.ts";
 
 type DurationKey = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
 

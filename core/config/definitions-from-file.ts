@@ -1,15 +1,15 @@
 /** Turns services and checks that were decoded from a configuration file into definitions. */
 import type { Locality } from "../catalog/model/records.ts";
-import type { JsonObject } from "../types/json.ts";
-import type { Millis } from "../types/ids.ts";
-import type { Setting, Settings } from "./schema/decode.ts";
-import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
-import { validateWeights } from "./definitions/validate.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
-import { validateMetadata } from "../catalog/model/validate-service.ts";
-import { checkDefinitionTable, durationFields, readCheckDefinition, readServiceDefinition } from "./definitions/tables.ts";
 import { shapeVariant } from "../schema/table.ts";
+import type { Millis } from "../types/ids.ts";
+import type { JsonObject } from "../types/json.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
+import { checkDefinitionTable, durationFields, readCheckDefinition, readServiceDefinition } from "./definitions/tables.ts";
+import { validateWeights } from "./definitions/validate.ts";
+import type { Setting, Settings } from "./schema/decode.ts";
 
 /**
  * Adds errors to `errors`, in Consul's words. If there are any, the caller must not use the

@@ -3,10 +3,11 @@
  * prints these help texts. {@link sourcesFromFlags} then turns the given flags into the sources
  * that core/config/load.ts reads.
  */
-import type { Setting, Settings } from "./schema/decode.ts";
+
+import { atoi, parseBool, strconvFailure } from "../go/numbers.ts";
 import { setOwnProperty } from "../go/text.ts";
 import type { ConfigSources } from "./load.ts";
-import { atoi, parseBool, strconvFailure } from "../go/numbers.ts";
+import type { Setting, Settings } from "./schema/decode.ts";
 import { configError } from "./schema/values.ts";
 
 type FlagKind = "bool" | "string" | "int" | "duration" | "list" | "map";

@@ -13,24 +13,25 @@
  * values the last one wins. The order and the error texts are those of Consul 1.8. The scripts in
  * tests/cases/config test all this; their expected results were recorded from Consul itself.
  */
+
+import { parseLiteralJson } from "../go/json.ts";
+import { any, decodeAs, map } from "../go/json-decode.ts";
+import { formatMultiError } from "../go/text.ts";
+import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import type { Host } from "../ports/host.ts";
 import { type Bytes, fileText, strictText, text } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
+import { expandEmbeddedAddress } from "./addresses/addresses.ts";
 import { buildConfig } from "./build.ts";
 import type { AgentConfig } from "./config.ts";
+import { expandServiceAddresses } from "./definition-addresses.ts";
+import type { ServiceDefinition } from "./definitions/definitions.ts";
+import { serviceFromFile } from "./definitions-from-file.ts";
+import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
 import { decodeConfig, type Settings } from "./schema/decode.ts";
 import { defaultSettings, devSettings, fixedSettings } from "./schema/defaults.ts";
-import type { ServiceDefinition } from "./definitions/definitions.ts";
-import { expandEmbeddedAddress } from "./addresses/addresses.ts";
-import { expandServiceAddresses } from "./definition-addresses.ts";
-import { serviceFromFile } from "./definitions-from-file.ts";
-import { formatMultiError } from "../go/text.ts";
-import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
-import { parseLiteralJson } from "../go/json.ts";
-import { any, decodeAs, map } from "../go/json-decode.ts";
 import { renamedKeys } from "./schema/keys.ts";
 import { mergeSettings } from "./schema/merge.ts";
-import { type PluginEntry, pluginOfFlag, readPlugins } from "./plugins.ts";
 import { reportUnsupported, warnEnterprise } from "./schema/unsupported.ts";
 import { validateConfig } from "./validate.ts";
 

@@ -1,9 +1,9 @@
 /** The agent's own ports and addresses: where it listens, and how others reach it. */
 import { parseIp } from "../go/ip.ts";
 import type { StringMap } from "../types/json.ts";
-import { detectAdvertiseAddress, type NetworkInterfaceSource, expandAddresses } from "./addresses/addresses.ts";
+import { detectAdvertiseAddress, expandAddresses, type NetworkInterfaceSource } from "./addresses/addresses.ts";
 import type { AgentConfig } from "./config.ts";
-import { noAddressMessage, configError, type Values } from "./schema/values.ts";
+import { configError, noAddressMessage, type Values } from "./schema/values.ts";
 
 export const portMax = 65535;
 

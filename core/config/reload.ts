@@ -1,6 +1,7 @@
 /** Decides which differences between two configurations take effect while the agent runs. */
-import type { AgentConfig } from "./config.ts";
+
 import { deepEqual } from "../types/same.ts";
+import type { AgentConfig } from "./config.ts";
 
 export interface ReloadPlan {
   /** The running configuration, with every change that a reload may apply. */

@@ -2,17 +2,18 @@
  * Checks rules that involve several values of a configuration. The order of the rules is Consul's;
  * only the first violation is reported.
  */
+
+import { validateMetadata } from "../catalog/model/validate-service.ts";
+import { goQuote } from "../go/text.ts";
 import type { Host } from "../ports/host.ts";
 import { fromBase64 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
-import { isAnyAddress } from "./network.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
-import { validateSnapshotCopyConfig } from "./snapshot-copy.ts";
+import { isAnyAddress } from "./network.ts";
 import type { Settings } from "./schema/decode.ts";
-import { goQuote } from "../go/text.ts";
-import { validateMetadata } from "../catalog/model/validate-service.ts";
+import { validateSnapshotCopyConfig } from "./snapshot-copy.ts";
 
 export interface ValidateOptions {
   readonly settings: Settings;

@@ -5,15 +5,15 @@ import { goQuote } from "../go/text.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
 import { isZeroValue, withoutEmpty } from "../types/json.ts";
 import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
-import type { ConfigEntry, HeaderModifiers, Route, Split, ResolverTarget } from "./config-entries.ts";
+import type { ConfigEntry, HeaderModifiers, ResolverTarget, Route, Split } from "./config-entries.ts";
 import {
   type ChainNode,
   type ChainOverrides,
   type ChainRequest,
   type ChainSplit,
   type ChainTarget,
-  type DiscoveryChain,
   type ConfigEntryLookup,
+  type DiscoveryChain,
   protocolOf,
 } from "./discovery-chain.ts";
 

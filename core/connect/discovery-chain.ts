@@ -6,6 +6,20 @@
  * Each stage but the resolver may be missing. A chain is data under Consul's key names, in which an
  * empty field is absent. discovery-chain-compiler.ts makes it.
  */
+
+import {
+  duration,
+  emitEmpty,
+  flag,
+  list,
+  map,
+  nanoseconds,
+  optional,
+  pointer,
+  type StructShape,
+  struct,
+  text,
+} from "../schema/schema.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 import type { ConfigEntry, EntryKind, LoadBalancer, Route, Split } from "./config-entries.ts";
 import {
@@ -18,19 +32,6 @@ import {
   subsetShape,
   transparentProxyShape,
 } from "./entry-schema.ts";
-import {
-  duration,
-  flag,
-  list,
-  map,
-  nanoseconds,
-  optional,
-  pointer,
-  emitEmpty,
-  type StructShape,
-  struct,
-  text,
-} from "../schema/schema.ts";
 
 export type DiscoveryChain = {
   readonly ServiceName: string;

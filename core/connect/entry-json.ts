@@ -1,12 +1,12 @@
 /** Config entries and their parts as Consul's HTTP API shows them. */
 import { parseDuration } from "../go/duration.ts";
 import { jsonArray, jsonBase64, jsonMap, jsonWithSortedKeys } from "../go/json-write.ts";
+import { type Shape, zeroOf } from "../schema/schema.ts";
 import { utf8 } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
 import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
-import { type Shape, zeroOf } from "../schema/schema.ts";
 
 /** `value` is in the stored form. */
 export function stringifyByShape(shape: Shape, value: Json = zeroOf(shape)): string {

@@ -3,26 +3,26 @@
  * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
  */
 import { formatMultiError, goQuote } from "../go/text.ts";
+import type { Shape } from "../schema/schema.ts";
 import { fromBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+import { foldCase } from "../types/names.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import {
   type ConfigEntry,
+  canonicalEntryName,
   type HttpMatch,
   type IngressListener,
   type LoadBalancer,
+  type ProxyTlsConfig,
+  type ResolverTarget,
   type Route,
   type SourceIntention,
-  canonicalEntryName,
-  type ResolverTarget,
-  type ProxyTlsConfig,
   type UpstreamDefaults,
 } from "./config-entries.ts";
 import { decodeEntry, isInStoredForm } from "./entry-decode.ts";
 import { entryShapes } from "./entry-schema.ts";
-import type { Shape } from "../schema/schema.ts";
-import { foldCase } from "../types/names.ts";
 
 type ValidationErrors = Generator<string, void, undefined>;
 

@@ -1,26 +1,27 @@
 /** The fields of each kind of config entry in Consul 1.21, in the order of its JSON. */
-import type { EntryKind } from "./config-entries.ts";
+
 import {
   choice,
-  uint32,
   duration,
-  oneOf,
+  emitEmpty,
   enterprise,
   flag,
   int,
   list,
   map,
   nanoseconds,
+  oneOf,
   optional,
   pointer,
   required,
   type Shape,
-  emitEmpty,
   type StructShape,
   struct,
   text,
+  uint32,
   unsigned,
 } from "../schema/schema.ts";
+import type { EntryKind } from "./config-entries.ts";
 
 const head = { Kind: emitEmpty(text), Name: emitEmpty(text) };
 const meta = { Meta: map(text) };

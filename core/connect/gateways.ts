@@ -1,6 +1,7 @@
 /** Links between a gateway and the services behind it, as its config entry states them. */
-import type { ConfigEntry } from "./config-entries.ts";
+
 import { flag, int, list, struct, text } from "../schema/schema.ts";
+import type { ConfigEntry } from "./config-entries.ts";
 
 export const gatewayKinds = ["ingress-gateway", "terminating-gateway"] as const;
 export type GatewayKind = (typeof gatewayKinds)[number];

@@ -8,7 +8,7 @@ import type { EpochMillis } from "../types/ids.ts";
 import { type Json, withoutEmpty } from "../types/json.ts";
 import { normalizeAndValidateEntry, validateEntryMeta } from "./entry-rules.ts";
 import type { Intention, IntentionEnd } from "./intentions.ts";
-import { type IntentionsEntry, intentionsKind, intentionsFromEntry } from "./service-intentions.ts";
+import { type IntentionsEntry, intentionsFromEntry, intentionsKind } from "./service-intentions.ts";
 
 /** Absent texts are "". */
 export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "created" | "updated"> {

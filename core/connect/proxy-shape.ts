@@ -1,5 +1,5 @@
 /** The fields of Consul's Proxy object, in its order. Records leave out the empty ones. */
-import { anything, flag, int, list, map, emitEmpty, struct, type StructShape, text, unfilterable } from "../schema/schema.ts";
+import { anything, emitEmpty, flag, int, list, map, type StructShape, struct, text, unfilterable } from "../schema/schema.ts";
 import { mapFields, shapeVariant } from "../schema/table.ts";
 
 /** The wire leaves out the empty fields too, and Go reads them as zero. */

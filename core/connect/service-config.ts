@@ -3,12 +3,13 @@
  *
  *   registration  beats  service-defaults of the destination  beats  proxy-defaults
  */
-import { isZeroValue, isObject, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
+
+import { type Shape, zeroOf } from "../schema/schema.ts";
+import { isObject, isZeroValue, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
 import type { ConfigEntry, UpstreamDefaults } from "./config-entries.ts";
 import type { ConfigEntryLookup } from "./discovery-chain.ts";
 import { millisOf } from "./entry-json.ts";
 import { upstreamShape } from "./entry-schema.ts";
-import { type Shape, zeroOf } from "../schema/schema.ts";
 
 type Configs<Upstream> = readonly { readonly Upstream?: Upstream; readonly Config?: JsonObject }[];
 

@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { copyBytes, allocateSendBuffer, readUint16 } from "./packets.ts";
+import { allocateSendBuffer, copyBytes, readUint16 } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */
 export interface FrameReader {

@@ -16,18 +16,18 @@ import { CancelSource } from "../time/cancel-source.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { queryServer, type DnsRuntimePorts } from "./exchange.ts";
+import { type DnsRuntimePorts, queryServer } from "./exchange.ts";
 import {
   canonicalDnsName,
-  searchCandidates,
   type Hosts,
   parseHosts,
   parseResolverSettings,
   parseServices,
   type ResolverSettings,
   type ServicePorts,
+  searchCandidates,
 } from "./machine-files.ts";
-import { encodeDnsQuery, dnsRecordTypes } from "./packets.ts";
+import { dnsRecordTypes, encodeDnsQuery } from "./packets.ts";
 import { addressesAmong, type DnsMessage, decodeDnsMessage } from "./read-message.ts";
 
 export interface DnsResolverOptions extends DnsRuntimePorts {

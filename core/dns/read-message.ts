@@ -4,7 +4,7 @@
  */
 import { formatIp } from "../go/ip.ts";
 import { type Bytes, text } from "../types/bytes.ts";
-import { headerBytes, labelBytesMax, nameBytesMax, dnsRecordTypes, readUint16 } from "./packets.ts";
+import { dnsRecordTypes, headerBytes, labelBytesMax, nameBytesMax, readUint16 } from "./packets.ts";
 
 /** A decoded DNS packet. Names are in lower case, without the dot at the end. */
 export interface DnsMessage {

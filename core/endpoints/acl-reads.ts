@@ -1,17 +1,17 @@
 /** The methods of ACL that read records for a caller with "acl:read": one, all, or those named. */
 import {
   type AclListQueryKind,
-  type AclRecordQueryKind,
   type AclRecordByTable,
-  aclRecordQuery,
+  type AclRecordQueryKind,
   type AclTable,
+  aclRecordQuery,
 } from "../catalog/model/acl-records.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
 import { rejected } from "../types/errors.ts";
-import { decodeAclRecord, encodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { decodeAclRecord, encodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { optionalStructField, structsField } from "./wire/values.ts";
 
 export const aclReadMethods: { readonly [Kind in AclRecordQueryKind | AclListQueryKind]: ReadMethod<Kind> } = {

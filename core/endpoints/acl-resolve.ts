@@ -1,14 +1,14 @@
 /** The ACL methods that resolve a token's secret to its permissions. They need only the secret. */
 import { isUnknownTokenError } from "../acl/denial.ts";
 import type { ReadOptions } from "../api/store.ts";
-import type { AclRecordByTable, TokenWithRolesAndPolicies, PolicyOrRoleLink, TokenRecord } from "../catalog/model/acl-records.ts";
+import type { AclRecordByTable, PolicyOrRoleLink, TokenRecord, TokenWithRolesAndPolicies } from "../catalog/model/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { aclBatchReadCall } from "./acl-reads.ts";
-import { decodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
+import { decodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";
 import { optionalStructField } from "./wire/values.ts";
 
 type LinkedTable = "policies" | "roles";

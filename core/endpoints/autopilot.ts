@@ -2,15 +2,16 @@
  * Operator.Autopilot… and Operator.ServerHealth: the settings of autopilot, and how healthy the
  * servers are.
  */
+
+import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
-import type { AutopilotApi, ClusterHealth, ServerHealth } from "../api/autopilot.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeDiskField, encodeDiskField } from "./status.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
-import { encodeTime, durationFieldAsMillis, nanoseconds, structsField, timeField } from "./wire/values.ts";
+import { durationFieldAsMillis, encodeTime, nanoseconds, structsField, timeField } from "./wire/values.ts";
 
 export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandler[] {
   return [

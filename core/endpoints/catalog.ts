@@ -1,13 +1,14 @@
 /** Catalog.…: nodes and services as they were registered. */
 import type { ClusterApi } from "../api/cluster.ts";
-import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../catalog/model/commands.ts";
-import type { ResultItemOf, FilterAndSortOptions } from "../catalog/model/queries.ts";
+import type { FilterAndSortOptions, ResultItemOf } from "../catalog/model/queries.ts";
 import type { CheckFields, LeaderTime, NodeRecord, ServiceRecord } from "../catalog/model/records.ts";
 import { idKey, idPrefixKey } from "../catalog/model/uuid.ts";
 import type { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
+import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
+import { rejected } from "../types/errors.ts";
 import { sameName } from "../types/names.ts";
 import {
   type Call,
@@ -15,8 +16,8 @@ import {
   type HandlerContext,
   type NamedHandler,
   readCall,
-  writeCommandForRpc,
   writeCall,
+  writeCommandForRpc,
 } from "./dispatch/method.ts";
 import { listOrNilUnlessFiltered, listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import {
@@ -45,15 +46,14 @@ import {
 } from "./wire/records.ts";
 import { decodeServiceTagsMap, encodeServiceTagsEntry, finishServiceList } from "./wire/service-list.ts";
 import {
+  decodeTextList,
   encodeMap,
   listOrNil,
   optionalStructField,
-  stringMapField,
   type Struct,
+  stringMapField,
   structsField,
-  decodeTextList,
 } from "./wire/values.ts";
-import { rejected } from "../types/errors.ts";
 
 export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
   const byService = readHandler(served, serviceInstances);

@@ -1,22 +1,24 @@
 /** Internal.Changes and KVS.History…: the change history. Consul has none of these methods. */
 import {
   type Change,
-  type RecordByChangeKind,
   type ChangeKind,
   type KvHistoryRule,
-  type RetentionHorizon,
   parseChangeKinds,
+  type RecordByChangeKind,
+  type RetentionHorizon,
 } from "../catalog/model/changes.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
+import { withAuthor } from "../catalog/tables/authors.ts";
 import type { Fields } from "../codec/fields.ts";
+import { rejected } from "../types/errors.ts";
 import {
   type Call,
   doneResult,
   type HandlerContext,
   type NamedHandler,
-  writeCommandForRpc,
   writeCall,
+  writeCommandForRpc,
 } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
@@ -31,9 +33,7 @@ import {
   encodeService,
   encodeSession,
 } from "./wire/records.ts";
-import { strictUtf8Field, optionalStructField, type Struct } from "./wire/values.ts";
-import { withAuthor } from "../catalog/tables/authors.ts";
-import { rejected } from "../types/errors.ts";
+import { optionalStructField, type Struct, strictUtf8Field } from "./wire/values.ts";
 
 export const changes: ReadMethod<"changes"> = {
   method: "Internal.Changes",

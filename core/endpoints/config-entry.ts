@@ -8,25 +8,19 @@
  */
 import { compileConfigEntryFilter } from "../catalog/filter/entry-fields.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { QueryOf } from "../catalog/model/queries.ts";
 import { type ConfigEntryRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
+import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields, textOf } from "../codec/fields.ts";
-import { type Encodable, Encoded, encode, encodePieces, stripListHeader, Malformed, type Value } from "../codec/msgpack.ts";
+import { type Encodable, Encoded, encode, encodePieces, Malformed, stripListHeader, type Value } from "../codec/msgpack.ts";
 import { type ConfigEntry, canonicalEntryName } from "../connect/config-entries.ts";
 import { requireEntryKind } from "../connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
-import { entryKinds, isEntryKind, unsupportedEntryKinds, serviceConfigShape } from "../connect/entry-schema.ts";
+import { entryKinds, isEntryKind, serviceConfigShape, unsupportedEntryKinds } from "../connect/entry-schema.ts";
 import { packValues } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { filterBudget } from "../types/budget.ts";
+import { rejected } from "../types/errors.ts";
 import { singleTurnRowsMax } from "../types/work-limits.ts";
-import {
-  decodeEntryRecord,
-  decodeWithShape,
-  encodeEntryRecord,
-  encodeWithShape,
-  decodeEntryRequest,
-} from "./wire/config-entry.ts";
 import {
   type Call,
   doneResult,
@@ -34,12 +28,18 @@ import {
   type NamedHandler,
   readCall,
   rejectingHandler,
-  writeCommandForRpc,
   writeCall,
+  writeCommandForRpc,
 } from "./dispatch/method.ts";
 import { type ReadMethod, readHandlers } from "./dispatch/read-method.ts";
+import {
+  decodeEntryRecord,
+  decodeEntryRequest,
+  decodeWithShape,
+  encodeEntryRecord,
+  encodeWithShape,
+} from "./wire/config-entry.ts";
 import { type Struct, structsField } from "./wire/values.ts";
-import { rejected } from "../types/errors.ts";
 
 /** The Connect plugin serves these. */
 export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {

@@ -7,7 +7,7 @@ import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { isObject } from "../types/json.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
-import { msgpackValueToJson, encodeTime, stringMapField, structsField, timeField } from "./wire/values.ts";
+import { encodeTime, msgpackValueToJson, stringMapField, structsField, timeField } from "./wire/values.ts";
 
 type Roots = QueryResults["caRoots"];
 

@@ -5,6 +5,7 @@ import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
+import { rejected } from "../types/errors.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
 import {
   type Call,
@@ -12,15 +13,14 @@ import {
   type HandlerContext,
   type NamedHandler,
   readCall,
-  writeCommandForRpc,
   writeCall,
+  writeCommandForRpc,
 } from "./dispatch/method.ts";
-import { requestDatacenter } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { encodeSelection } from "./dispatch/selection.ts";
+import { requestDatacenter } from "./wire/query-options.ts";
 import { decodeCoordinate, decodeCoordinateEntry, encodeCoordinate, encodeCoordinateEntry } from "./wire/records.ts";
 import { decodeStructList, structsField } from "./wire/values.ts";
-import { rejected } from "../types/errors.ts";
 
 export interface CoordinateHandlerContext extends HandlerContext {
   readonly cluster: ClusterApi;

@@ -1,8 +1,8 @@
 /** DiscoveryChain.Get. */
 import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
 import { rejected } from "../types/errors.ts";
-import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
+import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 
 export const discoveryChain: ReadMethod<"discoveryChain"> = {
   method: "DiscoveryChain.Get",

@@ -26,20 +26,20 @@ import { catalogHandlers } from "./catalog.ts";
 import { setKvHistoryRuleHandler } from "./changes.ts";
 import { type CoordinateHandlerContext, coordinateHandlers } from "./coordinate.ts";
 import { CoordinateBatch } from "./coordinate-batch.ts";
+import { type NamedHandler, rejectingHandler } from "./dispatch/method.ts";
+import { permissionsForMethod, withAclCheck } from "./dispatch/needs.ts";
+import { readHandlers } from "./dispatch/read-method.ts";
 import { intentionHandlers } from "./intention.ts";
 import { type InternalHandlerContext, internalHandlers } from "./internal.ts";
 import { keyringHandlers } from "./keyring.ts";
 import { kvHandlers } from "./kvs.ts";
-import { type NamedHandler, rejectingHandler } from "./dispatch/method.ts";
-import { withAclCheck, permissionsForMethod } from "./dispatch/needs.ts";
+import { builtInReads } from "./methods.ts";
 import { operatorHandlers } from "./operator.ts";
 import { preparedQueryHandlers } from "./prepared-query.ts";
-import { readHandlers } from "./dispatch/read-method.ts";
 import { type SessionHandlerContext, sessionHandlers } from "./session.ts";
 import { type StatusHandlerContext, statusHandlers } from "./status.ts";
 import { txnHandlers } from "./txn.ts";
 import { usageHandler } from "./usage.ts";
-import { builtInReads } from "./methods.ts";
 
 export interface RpcEndpointsOptions
   extends SessionHandlerContext,

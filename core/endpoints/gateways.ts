@@ -1,10 +1,10 @@
 /** Catalog.GatewayServices and Internal.GatewayServiceDump: the services behind a gateway. */
-import type { InstanceBehindGateway, GatewayLinkRecord } from "../catalog/model/connect-records.ts";
+import type { GatewayLinkRecord, InstanceBehindGateway } from "../catalog/model/connect-records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { type GatewayServiceLink, gatewayServiceShape } from "../connect/gateways.ts";
-import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 import { decodeCheckServiceNode, encodeCheckServiceNode } from "./wire/records.ts";
 import type { Struct } from "./wire/values.ts";
 

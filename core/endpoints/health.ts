@@ -1,6 +1,8 @@
 /** Health.…: checks, and the instances of services with their checks. */
-import { passingInstances } from "../catalog/query/instances.ts";
+
+import type { OutageRecord } from "../catalog/model/queries.ts";
 import type { CheckStatusSince } from "../catalog/model/records.ts";
+import { passingInstances } from "../catalog/query/instances.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeFilter,
@@ -10,7 +12,6 @@ import {
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
 import { decodeCheck, decodeCheckServiceNode, encodeCheck, encodeCheckServiceNode } from "./wire/records.ts";
-import type { OutageRecord } from "../catalog/model/queries.ts";
 
 export const nodeChecks: ReadMethod<"nodeChecks"> = {
   method: "Health.NodeChecks",

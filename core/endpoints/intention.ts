@@ -4,36 +4,36 @@
  */
 import {
   checkSourceType,
-  intentionDelete,
-  validateIntentionId,
-  intentionNotFoundText,
-  intentionPut,
   deleteNotFoundError,
   type IdAndTimeSource,
+  intentionDelete,
+  intentionNotFoundText,
+  intentionPut,
+  validateIntentionId,
 } from "../api/intentions.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
+import { type ConnectCommandOf, type IntentionRecord, requireVisible } from "../catalog/model/connect-records.ts";
 import { checkMatchNameLimit } from "../catalog/query/intentions.ts";
-import { type IntentionRecord, type ConnectCommandOf, requireVisible } from "../catalog/model/connect-records.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import { encodeListInSteps, type Value } from "../codec/msgpack.ts";
 import { defaultIntentionAction } from "../config/acl.ts";
-import { endsToWireFields } from "../connect/intentions.ts";
 import type { IntentionDraft } from "../connect/intention-rules.ts";
+import { endsToWireFields } from "../connect/intentions.ts";
 import type { RpcCall } from "../rpc/server.ts";
 import { rejected } from "../types/errors.ts";
 import { constantReplyReadMethod } from "./config-entry.ts";
-import {
-  decodeDraft,
-  decodeServiceName,
-  decodeSourceAndDestination,
-  decodeIntention,
-  encodeServiceName,
-  encodeIntention,
-} from "./wire/intention.ts";
-import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCall, writeCommandForRpc } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod, readHandler, readHandlers } from "./dispatch/read-method.ts";
 import { decodeFilter } from "./dispatch/selection.ts";
-import { listOrNil, optionalStructField, decodeStructList, structsField } from "./wire/values.ts";
+import {
+  decodeDraft,
+  decodeIntention,
+  decodeServiceName,
+  decodeSourceAndDestination,
+  encodeIntention,
+  encodeServiceName,
+} from "./wire/intention.ts";
+import { decodeStructList, listOrNil, optionalStructField, structsField } from "./wire/values.ts";
 
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",

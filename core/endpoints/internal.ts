@@ -1,15 +1,18 @@
 /**
  * Internal.…: the lists that Consul's web UI shows, and user events. The keyring is in keyring.ts.
  */
+
+import { nodeInfoNodeShape } from "../catalog/model/record-variants.ts";
 import type { NodeInfo } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { encodeListInSteps } from "../codec/msgpack.ts";
-import type { Steps } from "../types/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { type Call, type NamedHandler, readCall, type HandlerContext } from "./dispatch/method.ts";
-import { encodeQueryMeta } from "./wire/query-options.ts";
+import type { Steps } from "../types/steps.ts";
+import { type Call, type HandlerContext, type NamedHandler, readCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
-import { decodeFilter, encodeSelection, encodeNearSource } from "./dispatch/selection.ts";
+import { decodeFilter, encodeNearSource, encodeSelection } from "./dispatch/selection.ts";
+import { encodeQueryMeta } from "./wire/query-options.ts";
+import { wireReader, wireWriter } from "./wire/record-codec.ts";
 import {
   decodeCheck,
   decodeCheckServiceNode,
@@ -19,8 +22,6 @@ import {
   encodeService,
 } from "./wire/records.ts";
 import { listOrNil, type Struct, structsField } from "./wire/values.ts";
-import { wireReader, wireWriter } from "./wire/record-codec.ts";
-import { nodeInfoNodeShape } from "../catalog/model/record-variants.ts";
 
 export interface InternalHandlerContext extends HandlerContext {
   /** Gossips a user event. `name` is without prefix, and `payload` is encoded for agents. */

@@ -1,5 +1,5 @@
 /** Internal.KeyringOperation: listing and changing the keys that encrypt gossip. */
-import type { KeyringResponse, KeyringApi, KeyringRequest } from "../api/keyring.ts";
+import type { KeyringApi, KeyringRequest, KeyringResponse } from "../api/keyring.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import type { NamedHandler } from "./dispatch/method.ts";

@@ -5,10 +5,10 @@ import { type Fields, textOf } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
 import { emptyBytes } from "../types/bytes.ts";
 import { rejected, unreachable } from "../types/errors.ts";
-import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCall, writeCommandForRpc } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeKv, encodeKv } from "./wire/records.ts";
-import { strictUtf8Field, listOrNil, type Struct, structsField } from "./wire/values.ts";
+import { listOrNil, type Struct, strictUtf8Field, structsField } from "./wire/values.ts";
 
 export const kvGet: ReadMethod<"kvGet"> = {
   method: "KVS.Get",

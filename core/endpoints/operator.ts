@@ -5,11 +5,11 @@
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
 import { Fields } from "../codec/fields.ts";
 import { goQuote } from "../go/text.ts";
+import { rejected } from "../types/errors.ts";
 import type { NodeId } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions } from "./wire/query-options.ts";
 import { type Struct, structsField } from "./wire/values.ts";
-import { rejected } from "../types/errors.ts";
 
 export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
   return [

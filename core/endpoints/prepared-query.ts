@@ -1,14 +1,14 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
-import { applyPreparedQuery, requirePreparedQuery, preparedQueryLookup } from "../api/prepared-queries.ts";
+import { applyPreparedQuery, preparedQueryLookup, requirePreparedQuery } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
-import { failoverDatacenters, preparedQueryToJson, preparedQueryFromJson } from "../catalog/model/prepared-query-fields.ts";
-import type { PreparedQuery, PreparedQueryRecord, ConnectCommandOf } from "../catalog/model/connect-records.ts";
+import type { ConnectCommandOf, PreparedQuery, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
+import { failoverDatacenters, preparedQueryFromJson, preparedQueryToJson } from "../catalog/model/prepared-query-fields.ts";
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { type Call, type NamedHandler, type HandlerContext, writeCall } from "./dispatch/method.ts";
-import { requestDatacenter } from "./wire/query-options.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { requestDatacenter } from "./wire/query-options.ts";
 import { msgpackValueToJson, type Struct, structsField } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {

@@ -4,20 +4,20 @@ import { validateSession } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
+import { rejected } from "../types/errors.ts";
 import {
   type Call,
   doneResult,
   type HandlerContext,
   type NamedHandler,
   readCall,
-  writeCommandForRpc,
   writeCall,
+  writeCommandForRpc,
 } from "./dispatch/method.ts";
-import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
+import { encodeQueryMeta, requestDatacenter } from "./wire/query-options.ts";
 import { decodeSession, encodeSession, withoutIndexes } from "./wire/records.ts";
 import { type Struct, structsField } from "./wire/values.ts";
-import { rejected } from "../types/errors.ts";
 
 /** Old servers read `Session`, and new ones read `SessionID`. */
 function encodeId(id: string): Struct {

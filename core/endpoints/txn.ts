@@ -1,13 +1,14 @@
 /**
  * Txn.…: transactions. The request has a list of operations, and the reply has results or errors.
  */
-import { Fields } from "../codec/fields.ts";
-import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
+
+import { type TxnOutcome, truncatedResultsMessage, txnOpsMax } from "../catalog/apply/txn.ts";
 import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/model/commands.ts";
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
-import { truncatedResultsMessage, type TxnOutcome, txnOpsMax } from "../catalog/apply/txn.ts";
+import { Fields } from "../codec/fields.ts";
+import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { AgentError, rejected, unreachable } from "../types/errors.ts";
-import { type Call, type HandlerContext, type NamedHandler, writeCommandForRpc, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCall, writeCommandForRpc } from "./dispatch/method.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 import {
   decodeCheck,

@@ -6,9 +6,10 @@
  * A {@link GoType} describes the struct; the decoded value has the canonical field names, and only
  * those that were sent.
  */
-import { goQuote, setOwnProperty } from "./text.ts";
-import { JsonError, type LiteralJson, NumberLiteral } from "./json.ts";
+
 import { type Bytes, emptyBytes, fromBase64 } from "../types/bytes.ts";
+import { JsonError, type LiteralJson, NumberLiteral } from "./json.ts";
+import { goQuote, setOwnProperty } from "./text.ts";
 
 interface Scalar {
   readonly kind: "string" | "bool" | "int" | "uint" | "uint64" | "float64" | "any" | "bytes";

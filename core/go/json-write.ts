@@ -3,8 +3,9 @@
  * keys sorted, invalid text replaced. Values are appended as strings, because building objects only
  * to stringify them costs half the time of a large catalog reply.
  */
-import { type ExactJson, isObject, type StringMap } from "../types/json.ts";
+
 import { type Bytes, compareBytes, toBase64, utf8 } from "../types/bytes.ts";
+import { type ExactJson, isObject, type StringMap } from "../types/json.ts";
 import { toWellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;

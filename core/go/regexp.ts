@@ -28,7 +28,7 @@ import type { StepBudget } from "../types/budget.ts";
 import { Automaton } from "./regexp-automaton.ts";
 import { findGroups } from "./regexp-groups.ts";
 import { type RequiredLiterals, requiredLiteralsOf } from "./regexp-literals.ts";
-import { type RegexSyntaxTree, parseRegex } from "./regexp-parser.ts";
+import { parseRegex, type RegexSyntaxTree } from "./regexp-parser.ts";
 import { compileProgram, type Instruction } from "./regexp-program.ts";
 
 export interface LinearRegex {

@@ -16,14 +16,15 @@
  * Accepted input and error texts are those of Consul 1.8. The examples in
  * tests/cases/config/files.txt test them.
  */
-import { badRequest, messageOf } from "../types/errors.ts";
+
+import { parseJson } from "../go/json.ts";
+import { parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { setOwnProperty } from "../go/text.ts";
+import { badRequest, messageOf } from "../types/errors.ts";
 import { finish } from "../types/steps.ts";
 import { formatParseError, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 import { unquoteHcl } from "./strings.ts";
-import { parseJson } from "../go/json.ts";
-import { parseFloat64, parseInt64 } from "../go/numbers.ts";
 
 export type HclValue = string | number | boolean | null | HclValue[] | { [key: string]: HclValue };
 export type HclObject = { [key: string]: HclValue };

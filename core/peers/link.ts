@@ -13,7 +13,7 @@
  */
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import { randomBetween, type Random } from "../ports/random.ts";
+import { type Random, randomBetween } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";

@@ -1,8 +1,8 @@
 /** The interface of providers for auto-join. plugins/auto-join calls them, and has ours. */
 import type { AgentApi } from "../api/agent.ts";
-import type { ExtensionPoint } from "./plugin.ts";
 import type { Logger, Runtime } from "../ports/mod.ts";
 import { AgentError } from "../types/errors.ts";
+import type { ExtensionPoint } from "./plugin.ts";
 
 /** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
 export interface DiscoveryProvider {

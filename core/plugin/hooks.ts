@@ -2,10 +2,11 @@
  * Events that plugins can follow or change. The kind of a hook determines how the results
  * of several plugins are combined.
  */
-import type { ServiceDefinition } from "../config/definitions/definitions.ts";
-import type { AgentConfig } from "../config/config.ts";
+
 import type { Member } from "../api/cluster.ts";
 import type { UserEvent } from "../api/events.ts";
+import type { AgentConfig } from "../config/config.ts";
+import type { ServiceDefinition } from "../config/definitions/definitions.ts";
 
 /** The events of `PluginContext.hooks`, each with the type of the value that its listeners get. */
 export interface HookTypes {

@@ -5,11 +5,12 @@
  *   new PluginHost(options) ──► setUp() ──► start() ──► running ──► stop()
  *                                              └─ if a plugin fails to start, those already started are stopped and start() rejects
  */
+
+import type { AgentApi } from "../api/agent.ts";
+import type { ListenAddress } from "../config/config.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../ports/mod.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import type { AgentApi } from "../api/agent.ts";
-import type { ListenAddress } from "../config/config.ts";
 import type { Hooks } from "./hooks.ts";
 import type { ExtensionPoint, Lifecycle, Plugin, PluginContext } from "./plugin.ts";
 

@@ -7,6 +7,9 @@
  */
 
 // Plugins, their extension points and hooks.
+
+export type { HookTypes } from "./hooks.ts";
+export { type KubernetesClient, type KubernetesCollection, kubernetesClients } from "./kubernetes.ts";
 export {
   awsCredentialSources,
   type ExtensionPoint,
@@ -15,10 +18,10 @@ export {
   type Plugin,
   type PluginContext,
 } from "./plugin.ts";
-export type { HookTypes } from "./hooks.ts";
-export { type KubernetesClient, kubernetesClients, type KubernetesCollection } from "./kubernetes.ts";
 
 // Providers for auto-join.
+
+export { infrastructureNamePattern, parseRendezvousUrl } from "../config/atlas-names.ts";
 export {
   type DiscoveryContext,
   type DiscoveryKey,
@@ -26,62 +29,67 @@ export {
   type DiscoveryProvider,
   discoveryProviders,
 } from "./discovery.ts";
-export { infrastructureNamePattern, parseRendezvousUrl } from "../config/atlas-names.ts";
 
 // The agent and its catalog.
-export type { AgentApi } from "../api/agent.ts";
-export type { AgentConfig } from "../config/config.ts";
-export type { AgentTokensApi } from "../api/acl.ts";
+
 export type { Permission } from "../acl/authorizer.ts";
+export type { AgentTokensApi } from "../api/acl.ts";
+export type { AgentApi } from "../api/agent.ts";
 export { remoteExecEvent, type UserEvent } from "../api/events.ts";
 export type { StoreApi } from "../api/store.ts";
-export type { Query } from "../catalog/model/queries.ts";
-export type { TxnOp } from "../catalog/model/commands.ts";
 export type { Change } from "../catalog/model/changes.ts";
+export type { TxnOp } from "../catalog/model/commands.ts";
+export type { Query } from "../catalog/model/queries.ts";
 export type { ServiceFields } from "../catalog/model/records.ts";
+export type { AgentConfig } from "../config/config.ts";
 export { checkDefinition, serviceDefinition } from "../config/definitions/defaults.ts";
 
 // The ports of the runtime.
-export type { Capability, Runtime } from "../ports/mod.ts";
+
 export type { Clock, Timer } from "../ports/clock.ts";
 export { type Crypto, uuid } from "../ports/crypto.ts";
-export { randomBetween } from "../ports/random.ts";
+export type { DatagramSocket, Datagrams } from "../ports/datagrams.ts";
 export type { Host, NetworkAddress } from "../ports/host.ts";
-export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts";
-export type { ByteStream, Streams } from "../ports/streams.ts";
-export type { Datagrams, DatagramSocket } from "../ports/datagrams.ts";
 export type { HttpClient, HttpClientRequest, HttpClientResponse } from "../ports/http.ts";
+export type { Capability, Runtime } from "../ports/mod.ts";
 export type { ProcessCommand, ProcessExit, ProcessResult, ProcessRunner } from "../ports/process-runner.ts";
+export { randomBetween } from "../ports/random.ts";
+export type { ByteStream, Streams } from "../ports/streams.ts";
+export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts";
 
 // Time, cancellation and long work.
-export type { EpochMillis, Millis } from "../types/ids.ts";
-export { type Cancel, cancelledError } from "../types/cancel.ts";
-export { abortWith, CancelSource } from "../time/cancel-source.ts";
+
 export { pause } from "../ports/clock.ts";
-export { withTimeout } from "../time/with-timeout.ts";
+export { abortWith, CancelSource } from "../time/cancel-source.ts";
 export { mapConcurrently } from "../time/map-concurrently.ts";
 export { RateLimit } from "../time/rate-limit.ts";
 export { inTurns, piecesInTurns } from "../time/turns.ts";
+export { withTimeout } from "../time/with-timeout.ts";
+export { type Cancel, cancelledError } from "../types/cancel.ts";
+export type { EpochMillis, Millis } from "../types/ids.ts";
 export type { Steps } from "../types/steps.ts";
 
 // Addresses and DNS.
-export { type Address, formatAddress } from "../ports/net.ts";
-export { inNetworks, parseSocketIp } from "../go/ip.ts";
-export { isSecureUrl } from "../types/secure-url.ts";
-export { DnsResolver } from "../dns/names.ts";
+
 export { canonicalDnsName } from "../dns/machine-files.ts";
+export { DnsResolver } from "../dns/names.ts";
 export { dnsRecordTypes, encodeDnsQuery } from "../dns/packets.ts";
-export { type DecodedDnsRecord, decodeDnsMessage, type DnsMessage } from "../dns/read-message.ts";
+export { type DecodedDnsRecord, type DnsMessage, decodeDnsMessage } from "../dns/read-message.ts";
+export { inNetworks, parseSocketIp } from "../go/ip.ts";
+export { type Address, formatAddress } from "../ports/net.ts";
+export { isSecureUrl } from "../types/secure-url.ts";
 
 // Errors.
+
 export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from "../types/errors.ts";
 
 // Bytes, text and JSON.
-export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";
-export { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
-export { deepEqual } from "../types/same.ts";
-export { joinKeyPath } from "../types/key-path.ts";
-export { oneLine } from "../types/one-line.ts";
+
 export { parseDuration } from "../go/duration.ts";
 export { parseExactJson } from "../go/json.ts";
 export { parseBool } from "../go/numbers.ts";
+export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";
+export { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+export { joinKeyPath } from "../types/key-path.ts";
+export { oneLine } from "../types/one-line.ts";
+export { deepEqual } from "../types/same.ts";

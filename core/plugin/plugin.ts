@@ -12,17 +12,18 @@
  *   kubernetes.ts  the interface of the client of Kubernetes
  *   mod.ts         `proconsul/plugin`
  */
+
+import type { AgentApi } from "../api/agent.ts";
+import type { AutoJoinSourceFactory } from "../api/discovery.ts";
+import type { QueryExecutor } from "../api/prepared-queries.ts";
+import type { RepairApi } from "../api/repair.ts";
+import type { ConfigSources } from "../config/load.ts";
+import type { Settings } from "../config/schema/decode.ts";
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricListener } from "../ports/telemetry.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
-import type { AgentApi } from "../api/agent.ts";
-import type { AutoJoinSourceFactory } from "../api/discovery.ts";
-import type { QueryExecutor } from "../api/prepared-queries.ts";
-import type { Settings } from "../config/schema/decode.ts";
-import type { ConfigSources } from "../config/load.ts";
 import type { Hooks } from "./hooks.ts";
-import type { RepairApi } from "../api/repair.ts";
 import type { ClientContext, Rpc, ServerContext } from "./rpc.ts";
 
 /**

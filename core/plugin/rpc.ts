@@ -5,7 +5,7 @@ import type { Member } from "../api/cluster.ts";
 import type { Consistency, ReadOptions, StoreApi } from "../api/store.ts";
 import type { Catalog } from "../catalog/catalog.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
-import type { QueryResults, Evaluation, Query, QueryKind, QueryOf } from "../catalog/model/queries.ts";
+import type { Evaluation, Query, QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
 import type { Call, ListCall } from "../endpoints/dispatch/method.ts";
 import type { Address, ByteStream, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";

@@ -4,8 +4,8 @@
  */
 import type { Alarms } from "./alarms.ts";
 import type { Certificates } from "./certificates.ts";
-import type { Compression } from "./compression.ts";
 import type { Clock } from "./clock.ts";
+import type { Compression } from "./compression.ts";
 import type { Crypto } from "./crypto.ts";
 import type { Datagrams } from "./datagrams.ts";
 import type { FileWatch } from "./file-watch.ts";
@@ -17,26 +17,26 @@ import type { ProcessRunner } from "./process-runner.ts";
 import type { Random } from "./random.ts";
 import type { Storage } from "./storage.ts";
 import type { Streams, Tls } from "./streams.ts";
-import type { LogMonitor, Logger, Metrics } from "./telemetry.ts";
+import type { Logger, LogMonitor, Metrics } from "./telemetry.ts";
 
 export type { Alarms } from "./alarms.ts";
 export type { Clock, Timer } from "./clock.ts";
+export type { Compression } from "./compression.ts";
 export type { Crypto } from "./crypto.ts";
 export { uuid } from "./crypto.ts";
-export type { Datagrams, DatagramSocket, Packet } from "./datagrams.ts";
+export type { DatagramSocket, Datagrams, Packet } from "./datagrams.ts";
 export type {} from "./file-watch.ts";
 export type { Host } from "./host.ts";
 export type { HttpClient, HttpClientRequest, HttpClientResponse, HttpListener, HttpServeOptions } from "./http.ts";
 export type { Http2, Http2Headers, Http2ServerStream, Http2Stream } from "./http2.ts";
-export type { Compression } from "./compression.ts";
 export type { Address } from "./net.ts";
 export { formatAddress, parseAddress } from "./net.ts";
-export type { ProcessCommand, ProcessExit, ProcessResult, StreamingCommand, ProcessRunner } from "./process-runner.ts";
+export type { ProcessCommand, ProcessExit, ProcessResult, ProcessRunner, StreamingCommand } from "./process-runner.ts";
 export type { Random } from "./random.ts";
 export { randomBelow, shuffle } from "./random.ts";
 export type { FileStore, Storage } from "./storage.ts";
 export type { ByteStream, SecureStream, StreamListener, Streams, Tls, TlsOptions } from "./streams.ts";
-export type { Counter, LogMonitor, Logger, LogLevel, Metrics, MetricsSettings, MetricListener, Sample } from "./telemetry.ts";
+export type { Counter, Logger, LogLevel, LogMonitor, MetricListener, Metrics, MetricsSettings, Sample } from "./telemetry.ts";
 export { noMetrics } from "./telemetry.ts";
 
 /**

@@ -27,7 +27,7 @@ import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { onOwnVoteDurable } from "./election.ts";
 import type { WriteTicket } from "./messages.ts";
-import { sendPendingAcknowledgement, advanceCommit, truncate } from "./replication.ts";
+import { advanceCommit, sendPendingAcknowledgement, truncate } from "./replication.ts";
 import type { RaftState } from "./state.ts";
 import { transferImmediately } from "./transfer.ts";
 

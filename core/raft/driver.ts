@@ -31,14 +31,14 @@ import {
   type RaftMessage,
   type Role,
   type SnapshotPoint,
-  snapshotPoint,
   type StepDownReason,
+  snapshotPoint,
 } from "./messages.ts";
 import { RaftMetrics } from "./metrics.ts";
 import { RaftMachine, type RaftMachineOptions } from "./raft.ts";
-import type { StoredState, RecoveryRecord } from "./recovery.ts";
+import type { RecoveryRecord, StoredState } from "./recovery.ts";
 import { PendingRequests, waitMax } from "./requests.ts";
-import { captureFsmSnapshot, type SendingLeader, type SnapshottableFsm, SnapshotTransfer } from "./snapshot-transfer.ts";
+import { captureFsmSnapshot, type SendingLeader, SnapshotTransfer, type SnapshottableFsm } from "./snapshot-transfer.ts";
 import { isSnapshotDueOnSmallDisk, type SmallDisk, uncoveredBytesOf } from "./snapshots.ts";
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { AppliedProposal } from "./waiters.ts";

@@ -13,7 +13,7 @@
  */
 import { randomBetween } from "../ports/random.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
-import type { PreVoteRequest, PreVoteReply, VoteRequest, VoteReply } from "./messages.ts";
+import type { PreVoteReply, PreVoteRequest, VoteReply, VoteRequest } from "./messages.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import { readLeaseDuration } from "./reads.ts";
 import { beginLeadership } from "./replication.ts";

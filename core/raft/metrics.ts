@@ -2,8 +2,9 @@
  * Raft's metrics, under the names of Consul 1.8 (HashiCorp's raft library). Times are in
  * milliseconds.
  */
-import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
+
 import type { LogEntry } from "../ports/storage.ts";
+import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { entryCommand, type RaftMessage, type Role } from "./messages.ts";
 

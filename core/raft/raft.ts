@@ -32,11 +32,11 @@ import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { throwOnSnapshotConflict } from "./conflict.ts";
-import { onWriteFailed, onWriteProgress, onWritten, enterCannotWriteState, type TakenWrite, takeWrite } from "./disk.ts";
+import { enterCannotWriteState, onWriteFailed, onWriteProgress, onWritten, type TakenWrite, takeWrite } from "./disk.ts";
 import {
+  mayConsiderVoteRequest,
   onElectionTimeout,
   onLeaderGone,
-  mayConsiderVoteRequest,
   onPeerConnected,
   onPreVote,
   onPreVoteReply,
@@ -60,12 +60,12 @@ import {
   type SnapshotPoint,
 } from "./messages.ts";
 import { isNonFinalPiece } from "./pieces.ts";
-import { sendReadIndexHeartbeats, leaseValid, hasLostQuorumContact, requestRead, sendHeartbeats } from "./reads.ts";
+import { hasLostQuorumContact, leaseValid, requestRead, sendHeartbeats, sendReadIndexHeartbeats } from "./reads.ts";
 import { type RecoveryRecord, restoredMembership } from "./recovery.ts";
 import {
-  onConfigurationChanged,
   onAppend,
   onAppendReply,
+  onConfigurationChanged,
   onHeartbeat,
   onHeartbeatReply,
   propose,
@@ -73,12 +73,12 @@ import {
   replicate,
 } from "./replication.ts";
 import {
+  idleSnapshotAt,
   onApplied,
   onSnapshotFailed,
   onSnapshotInstalled,
   onSnapshotSent,
   onSnapshotTaken,
-  idleSnapshotAt,
   requestSnapshot,
 } from "./snapshots.ts";
 import { RaftState } from "./state.ts";

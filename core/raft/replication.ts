@@ -14,22 +14,22 @@ import type { LogEntry } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import { throwOnAppendConflict, withPreviousEntryChecksum } from "./conflict.ts";
-import { nextConfiguration, encodeConfiguration } from "./membership.ts";
+import { encodeConfiguration, nextConfiguration } from "./membership.ts";
 import {
   type Append,
   type AppendReply,
   type Configuration,
-  type ProposalDropReason,
   entryConfiguration,
   entryNoop,
   type Heartbeat,
   type HeartbeatReply,
   type MembershipChange,
   type Proposal,
+  type ProposalDropReason,
 } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import { highestQuorumValue } from "./quorum.ts";
-import { recountHeartbeatQuorum, onRoundAcknowledged, sendHeartbeats } from "./reads.ts";
+import { onRoundAcknowledged, recountHeartbeatQuorum, sendHeartbeats } from "./reads.ts";
 import type { RaftState } from "./state.ts";
 import { sendTimeoutNowIfCaughtUp } from "./transfer.ts";
 

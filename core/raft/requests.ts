@@ -14,8 +14,8 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, type ErrorCode, leadershipLostMessage } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import type { ProposalDropReason, MembershipChange, Proposal, RaftEvent, RaftInput } from "./messages.ts";
-import { proposalDroppedError, type AppliedProposal, Waiter, WaiterQueue } from "./waiters.ts";
+import type { MembershipChange, Proposal, ProposalDropReason, RaftEvent, RaftInput } from "./messages.ts";
+import { type AppliedProposal, proposalDroppedError, Waiter, WaiterQueue } from "./waiters.ts";
 
 /** How long a proposal or read may wait. Consul 1.8: 30 s to enter the log. */
 export const waitMax: Millis = 30_000;

@@ -15,7 +15,7 @@
  */
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import { skipWritingPurgedEntries, enterCannotWriteState } from "./disk.ts";
+import { enterCannotWriteState, skipWritingPurgedEntries } from "./disk.ts";
 import { decodeConfiguration } from "./membership.ts";
 import type { RaftInput } from "./messages.ts";
 import { isNonFinalPiece } from "./pieces.ts";

@@ -6,13 +6,13 @@
  * first argument and change it in place. They put messages and notifications into `messages` and
  * `events`, and the `take…` methods of raft.ts hand these out.
  */
-import { randomBetween, type Random } from "../ports/random.ts";
+import { type Random, randomBetween } from "../ports/random.ts";
 import type { HardState } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import type { RaftLog } from "./log.ts";
 import type { Membership } from "./membership.ts";
-import type { RaftEvent, RaftLimits, RaftMessage, RaftTiming, Role, WriteTicket, StepDownReason } from "./messages.ts";
+import type { RaftEvent, RaftLimits, RaftMessage, RaftTiming, Role, StepDownReason, WriteTicket } from "./messages.ts";
 import { Progress } from "./progress.ts";
 
 /**

@@ -11,7 +11,7 @@ import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { encodeRequest, type ReadBody, readResponse, readDecodedBody, type RpcResponse } from "./codec.ts";
+import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";
 import { YamuxSession, type YamuxStream } from "./yamux.ts";
 

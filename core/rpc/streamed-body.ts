@@ -1,10 +1,11 @@
 /** The body of a reply that is too large to be held, at its server and at its caller. */
+
+import { type Encodable, Encoded } from "../codec/msgpack.ts";
+import type { ValueReader } from "../codec/value-stream.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Transfer, withTransferLimits } from "../time/transfer.ts";
 import { type Bytes, readWhole } from "../types/bytes.ts";
 import { cancelledError } from "../types/cancel.ts";
-import { type Encodable, Encoded } from "../codec/msgpack.ts";
-import type { ValueReader } from "../codec/value-stream.ts";
 import type { ReadBody } from "./codec.ts";
 
 /** A handler's result: one encoded value. If it fails, the server aborts the stream of the call. */

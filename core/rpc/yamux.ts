@@ -20,12 +20,12 @@ import { ValueReader } from "../codec/value-stream.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
+import { CancelSource } from "../time/cancel-source.ts";
+import { SharedTurns } from "../time/turns.ts";
 import { type Bytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { CancelSource } from "../time/cancel-source.ts";
-import { SharedTurns } from "../time/turns.ts";
 
 const frameType = { data: 0, windowUpdate: 1, ping: 2, goAway: 3 } as const;
 const flag = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;

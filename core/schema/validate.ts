@@ -1,6 +1,6 @@
 /** Checks the types in a record that comes from outside, such as a row of a snapshot. */
 import { unreachable } from "../types/errors.ts";
-import { type Shape, snakeCase, type StructShape } from "./schema.ts";
+import { type Shape, type StructShape, snakeCase } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 
 /** The last millisecond of the year 9999, where RFC 3339 ends. */

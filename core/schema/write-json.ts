@@ -1,6 +1,6 @@
 /** Writes records as Consul's JSON. */
 import { jsonArray, jsonMap, jsonStrings, jsonWithSortedKeys } from "../go/json-write.ts";
-import { isZeroValue, isObject, type Json } from "../types/json.ts";
+import { isObject, isZeroValue, type Json } from "../types/json.ts";
 import { type Shape, zeroOf } from "./schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "./table.ts";
 

@@ -22,7 +22,7 @@
 import { Fields } from "../codec/fields.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Clock, type Crypto, type Timer, uuid } from "../ports/mod.ts";
-import { randomBelow, type Random } from "../ports/random.ts";
+import { type Random, randomBelow } from "../ports/random.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { CallFragment } from "./inputs.ts";

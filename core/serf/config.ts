@@ -1,5 +1,5 @@
-import type { Member } from "./member.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Member } from "./member.ts";
 
 /** Times are in milliseconds. The defaults are Serf's, with Consul 1.8's changes. */
 export interface SerfConfig {

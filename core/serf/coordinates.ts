@@ -4,8 +4,9 @@
  * (Lee et al. 2006), gravity and a latency filter (Ledlie et al. 2007). Constants and the order of
  * the steps are Serf's. All values are in seconds.
  */
-import type { Coordinate } from "../types/coordinate.ts";
+
 import type { Random } from "../ports/random.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 
 const dimensions = 8;
 const errorMax = 1.5;

@@ -1,6 +1,6 @@
 import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import type { UserEventsAtLamportTime, UserEvent } from "./messages.ts";
+import type { UserEvent, UserEventsAtLamportTime } from "./messages.ts";
 
 /** An event is remembered until this many Lamport times later, as in Serf. */
 const slotsMax = 512;

@@ -1,8 +1,8 @@
 import type { LogLevel } from "../ports/telemetry.ts";
-import type { Member } from "./member.ts";
 import type { SwimInput } from "../swim/swim.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Member } from "./member.ts";
 import type { MemberEventKind } from "./members.ts";
 
 /** A datagram of a call (calls.ts). An input goes to `partner`; an event came from there. */

@@ -14,11 +14,12 @@
  * to SWIM has left, even if its leave intent was not heard here. In that case original Serf first
  * reports a failure, and corrects itself at the next exchange of state.
  */
-import type { Member } from "./member.ts";
+
 import { isSameMeta, type MemberState } from "../swim/members.ts";
-import { type SharedMemberStates, RosterTable } from "../swim/roster.ts";
+import { RosterTable, type SharedMemberStates } from "../swim/roster.ts";
 import { type Bytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Member } from "./member.ts";
 import type { JoinIntent, LeaveIntent } from "./messages.ts";
 import { decodeTags } from "./wire.ts";
 

@@ -1,6 +1,8 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
-import type { Coordinate } from "../types/coordinate.ts";
-import { type GossipConfig, lanDefaults, type SwimConfig } from "../swim/config.ts";
+
+import { parseSocketIp } from "../go/ip.ts";
+import { strconvFailure } from "../go/numbers.ts";
+import { formatMultiError } from "../go/text.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Datagrams } from "../ports/datagrams.ts";
@@ -9,28 +11,27 @@ import { type Random, shuffle } from "../ports/random.ts";
 import type { FileStore } from "../ports/storage.ts";
 import type { Streams } from "../ports/streams.ts";
 import type { Logger, Metrics } from "../ports/telemetry.ts";
-import type { Member } from "./member.ts";
-import { type FailureDetectorReport, failureDetectorReportOf } from "./evidence.ts";
+import { type GossipConfig, lanDefaults, type SwimConfig } from "../swim/config.ts";
 import { GossipDriver } from "../swim/driver.ts";
-import { parseSocketIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
+import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type CallOutcome, MemberCalls } from "./calls.ts";
-import { consulProtocolVersions, serfDefaults, type SerfConfig } from "./config.ts";
-import { encodeKeyRequest, type KeyOperation, keyOperationsByQueryName, type KeySummary, summarizeKeyResponses } from "./keys.ts";
+import { consulProtocolVersions, type SerfConfig, serfDefaults } from "./config.ts";
+import { type FailureDetectorReport, failureDetectorReportOf } from "./evidence.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
+import { encodeKeyRequest, type KeyOperation, type KeySummary, keyOperationsByQueryName, summarizeKeyResponses } from "./keys.ts";
+import type { Member } from "./member.ts";
 import { type SerfMetricKind, SerfMetrics } from "./metrics.ts";
 import { SerfMachine, toPublicMember } from "./serf.ts";
 import type { SnapshotContent } from "./snapshot.ts";
 import { loadSnapshot, SnapshotFile } from "./snapshot-file.ts";
 import { encodeSerf, encodeTags } from "./wire.ts";
-import { strconvFailure } from "../go/numbers.ts";
-import { formatMultiError } from "../go/text.ts";
 
 export interface PoolOptions {
   readonly clock: Clock;

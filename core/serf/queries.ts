@@ -10,11 +10,12 @@
  * They leave the clock alone: if it ran ahead at those two, they would drop the others' queries as
  * old.
  */
+
+import { formatIp } from "../go/ip.ts";
 import type { Address } from "../ports/net.ts";
-import { randomBelow, type Random, shuffle } from "../ports/random.ts";
+import { type Random, randomBelow, shuffle } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
 import { ceilLog10 } from "../structures/log2.ts";
-import { formatIp } from "../go/ip.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { type Bytes, emptyBytes, text } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
@@ -26,13 +27,13 @@ import {
   encodeKeyResponse,
   type KeyOperation,
   type KeyResponse,
-  keyOperationsByQueryName,
   keyErrorResponse,
+  keyOperationsByQueryName,
 } from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
 import type { SerfMembers } from "./members.ts";
 import { type Query, type QueryResponse, queryFlags, type Relay, responseFlags } from "./messages.ts";
-import { passesFilters, queryKey, QueryRing } from "./query-ring.ts";
+import { passesFilters, QueryRing, queryKey } from "./query-ring.ts";
 import { encodeNameConflictResponse, encodeSerf } from "./wire.ts";
 
 /**

@@ -1,9 +1,9 @@
 import type { Address } from "../ports/net.ts";
-import { randomBelow, randomBetween, type Random } from "../ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
-import type { Member } from "./member.ts";
 import type { Millis } from "../types/ids.ts";
 import type { SerfConfig } from "./config.ts";
+import type { Member } from "./member.ts";
 import type { SerfMember, SerfMembers } from "./members.ts";
 
 export interface ReaperOptions {

@@ -15,32 +15,32 @@
  * user event is delivered at most once.
  */
 import { Malformed } from "../codec/msgpack.ts";
+import { formatIp } from "../go/ip.ts";
 import type { Random } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
-import type { Member } from "./member.ts";
 import type { SwimConfig } from "../swim/config.ts";
 import type { SwimDelegate } from "../swim/delegate.ts";
-import type { SwimMetricKind } from "../swim/metrics.ts";
-import type { SerfMetricKind } from "./metrics.ts";
 import { GossipQueue } from "../swim/gossip-queue.ts";
-import { formatIp } from "../go/ip.ts";
 import { Keyring } from "../swim/keyring.ts";
 import type { MemberState } from "../swim/members.ts";
-import type { PushNodeState, Ping, PushPull } from "../swim/messages.ts";
+import type { Ping, PushNodeState, PushPull } from "../swim/messages.ts";
+import type { SwimMetricKind } from "../swim/metrics.ts";
 import { SharedMemberStates } from "../swim/roster.ts";
 import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachine } from "../swim/swim.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { Reaper } from "./reaper.ts";
 import type { SerfConfig } from "./config.ts";
 import { CoordinateClient, distance } from "./coordinates.ts";
 import { SeenUserEvents } from "./events.ts";
 import type { SerfEvent, SerfInput } from "./inputs.ts";
 import { LamportClock } from "./lamport.ts";
+import type { Member } from "./member.ts";
 import { type MemberEventKind, memberFromSwimState, type SerfMember, SerfMembers } from "./members.ts";
 import type { JoinIntent, LeaveIntent, SerfMessage, SerfPushPullState, UserEvent } from "./messages.ts";
+import type { SerfMetricKind } from "./metrics.ts";
 import { Queries } from "./queries.ts";
+import { Reaper } from "./reaper.ts";
 import { decodeCoordinate, decodeSerf, decodeState, encodeCoordinate, encodeSerf, encodeState, encodeTags } from "./wire.ts";
 
 /** The maximum number of events that wait for the driver's next turn. */

@@ -2,26 +2,27 @@
  * How Serf's messages are encoded: a type byte and a MessagePack map with Go's field names (serf
  * 0.9.4). No other file of this folder knows the format of these messages.
  */
-import type { Coordinate } from "../types/coordinate.ts";
+
 import { Fields, textMapOf } from "../codec/fields.ts";
 import {
-  decode,
   type DecodeLimits,
+  decode,
   decodeFirst,
+  decodeShortText,
   type Encodable,
   encode,
   Float,
   Malformed,
-  decodeShortText,
   type Value,
 } from "../codec/msgpack.ts";
 import { nameBytesMax } from "../swim/messages.ts";
 import { encodeWithType, nameOf } from "../swim/wire.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
+import type { Coordinate } from "../types/coordinate.ts";
 import { unreachable } from "../types/errors.ts";
 import { isValid } from "./coordinates.ts";
 import type { Member } from "./member.ts";
-import type { UserEventsAtLamportTime, Query, QueryFilter, SerfMessage, SerfPushPullState } from "./messages.ts";
+import type { Query, QueryFilter, SerfMessage, SerfPushPullState, UserEventsAtLamportTime } from "./messages.ts";
 
 export const serfMessageType = {
   leave: 0,

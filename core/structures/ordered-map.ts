@@ -10,8 +10,9 @@
  * Keys have the order of their UTF-8 bytes, as in Consul, and not JavaScript's order of strings:
  * U+1F600 comes after U+FF5E although its first UTF-16 unit is smaller.
  */
-import { compareAsUtf8 } from "../types/bytes.ts";
+
 import library from "sorted-btree";
+import { compareAsUtf8 } from "../types/bytes.ts";
 
 // The package is CommonJS. Its default import is the exports object on Node, on Deno and in a
 // bundle. On Bun it is the class itself, because Bun honours the `__esModule` mark.

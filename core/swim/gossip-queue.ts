@@ -1,6 +1,6 @@
+import { ceilLog10 } from "../structures/log2.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
-import { ceilLog10 } from "../structures/log2.ts";
 
 export interface Broadcast {
   readonly content: Bytes;

@@ -1,9 +1,9 @@
 import type { Address } from "../ports/net.ts";
-import { randomBelow, type Random, shuffle } from "../ports/random.ts";
+import { type Random, randomBelow, shuffle } from "../ports/random.ts";
 import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Alive, PushNodeState, MemberCondition } from "./messages.ts";
-import { type SharedMemberStates, RosterTable } from "./roster.ts";
+import type { Alive, MemberCondition, PushNodeState } from "./messages.ts";
+import { RosterTable, type SharedMemberStates } from "./roster.ts";
 
 /**
  * One member as this member knows it, and as it describes it in a push-pull exchange. The state and

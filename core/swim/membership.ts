@@ -16,16 +16,17 @@
  * Invariants: this member's own incarnation never falls · a suspicion exists exactly while its
  * member is suspect.
  */
+
+import { formatIp, isIpLength } from "../go/ip.ts";
 import { type Bytes, equalBytes } from "../types/bytes.ts";
-import type { Incarnation, Millis } from "../types/ids.ts";
 import { unreachable } from "../types/errors.ts";
+import type { Incarnation, Millis } from "../types/ids.ts";
 import type { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";
 import { EvidenceLog, type SuspicionCause } from "./evidence.ts";
 import type { GossipQueue } from "./gossip-queue.ts";
-import { formatIp, isIpLength } from "../go/ip.ts";
-import { isDeadOrLeft, isSameMeta, type MemberState, type MemberTable, type AliveFields } from "./members.ts";
+import { type AliveFields, isDeadOrLeft, isSameMeta, type MemberState, type MemberTable } from "./members.ts";
 import type { Alive, Dead, PushNodeState, Suspect } from "./messages.ts";
 import { Suspicion } from "./suspicion.ts";
 import { encodeMessage } from "./wire.ts";

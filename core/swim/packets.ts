@@ -11,7 +11,7 @@ import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
 import { finish, type Steps } from "../types/steps.ts";
-import { open, type EncryptionContext, seal, sendingKey } from "./encryption.ts";
+import { type EncryptionContext, open, seal, sendingKey } from "./encryption.ts";
 import type { SwimMessage } from "./messages.ts";
 import { decodeMessage, messageDecodeLimits, messageType } from "./wire.ts";
 

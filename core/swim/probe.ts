@@ -7,15 +7,16 @@
  * This file also pings on behalf of other members (relays). There is one probe of this member's own
  * at a time, and a bounded number of relays.
  */
+
+import { formatIp } from "../go/ip.ts";
 import type { Address } from "../ports/net.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";
-import type { SuspicionCause, IndirectProbeResult } from "./evidence.ts";
-import { formatIp } from "../go/ip.ts";
+import type { IndirectProbeResult, SuspicionCause } from "./evidence.ts";
 import { addressOf, isDeadOrLeft, type MemberState, type MemberTable, protocolMax } from "./members.ts";
-import type { Ack, IndirectPing, Nack, ReplyTo, Ping, Suspect, SwimMessage } from "./messages.ts";
+import type { Ack, IndirectPing, Nack, Ping, ReplyTo, Suspect, SwimMessage } from "./messages.ts";
 import { postponementsMax } from "./stall.ts";
 
 /**

@@ -10,10 +10,10 @@ import { type ByteSource, sourceFromBytes, ValueReader } from "../codec/value-st
 import type { Turns } from "../time/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
-import { encryptionOverhead, open, type EncryptionContext, seal, sendingKey } from "./encryption.ts";
-import type { Ack, PushNodeState, Ping, PushPull, ErrorResponse, UserMessage } from "./messages.ts";
-import { wrapCompressedPayload, decompressPayload, decryptFailedMessage } from "./packets.ts";
-import { decodePushNodeState, decodePing, encodePushNodeState, encodeMessage, messageDecodeLimits, messageType } from "./wire.ts";
+import { type EncryptionContext, encryptionOverhead, open, seal, sendingKey } from "./encryption.ts";
+import type { Ack, ErrorResponse, Ping, PushNodeState, PushPull, UserMessage } from "./messages.ts";
+import { decompressPayload, decryptFailedMessage, wrapCompressedPayload } from "./packets.ts";
+import { decodePing, decodePushNodeState, encodeMessage, encodePushNodeState, messageDecodeLimits, messageType } from "./wire.ts";
 
 /** memberlist has this limit for encrypted state only; here it applies to all streams. */
 const streamBytesMax = 20 * 1024 * 1024;

@@ -19,7 +19,7 @@
  */
 import type { Machine } from "../machine.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import { randomBelow, type Random } from "../ports/random.ts";
+import { type Random, randomBelow } from "../ports/random.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
@@ -30,11 +30,11 @@ import type { EvidenceLog } from "./evidence.ts";
 import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
-import type { PushNodeState, Ping, PushPull, SwimMessage } from "./messages.ts";
-import { Probe, replyAddress, type StreamPingOutcome, type StreamPing } from "./probe.ts";
-import { SharedMemberStates } from "./roster.ts";
+import type { Ping, PushNodeState, PushPull, SwimMessage } from "./messages.ts";
+import { Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
-import { type StallAdjustment, detectStall } from "./stall.ts";
+import { SharedMemberStates } from "./roster.ts";
+import { detectStall, type StallAdjustment } from "./stall.ts";
 import { encodeMessage, messageType } from "./wire.ts";
 
 export type SwimInput =

@@ -4,15 +4,15 @@
  * are in packets.ts and streams.ts.
  */
 import { Fields } from "../codec/fields.ts";
-import { decode, type DecodeLimits, type Encodable, encode, Malformed, decodeShortText, type Value } from "../codec/msgpack.ts";
+import { type DecodeLimits, decode, decodeShortText, type Encodable, encode, Malformed, type Value } from "../codec/msgpack.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import {
   type Alive,
-  type PushNodeState,
   type MemberCondition,
   metaBytesMax,
   nameBytesMax,
+  type PushNodeState,
   type ReplyTo,
   type SwimMessage,
 } from "./messages.ts";

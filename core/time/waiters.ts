@@ -11,7 +11,7 @@
  * has passed.
  */
 import type { Clock } from "../ports/clock.ts";
-import { randomBetween, type Random } from "../ports/random.ts";
+import { type Random, randomBetween } from "../ports/random.ts";
 import { type Cancel, cancelledError } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";

@@ -4,7 +4,7 @@ import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { autoEncryptWarningWindow, certExpiryWarningWindow } from "../types/thresholds.ts";
 import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
-import type { PemWithExpiry, LoadedTlsConfig } from "./files.ts";
+import type { LoadedTlsConfig, PemWithExpiry } from "./files.ts";
 
 const hour: Millis = 3_600_000;
 const day: Millis = 24 * hour;

@@ -2,8 +2,8 @@
 import { splitCertificates } from "../codec/pem.ts";
 import { listFilesRecursively } from "../config/ca-path.ts";
 import type { AgentConfig } from "../config/config.ts";
-import type { ProtocolTls, TlsConfig } from "../config/tls.ts";
 import { configError } from "../config/schema/values.ts";
+import type { ProtocolTls, TlsConfig } from "../config/tls.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import type { TlsSide } from "../ports/streams.ts";
 import { text } from "../types/bytes.ts";

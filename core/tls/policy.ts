@@ -2,7 +2,7 @@
 import type { ProtocolTls } from "../config/tls.ts";
 import { parseSpiffe } from "../connect/spiffe.ts";
 import type { PeerCertificate, TlsOptions } from "../ports/streams.ts";
-import type { PemWithExpiry, CertificateChainWithKey, LoadedTlsConfig } from "./files.ts";
+import type { CertificateChainWithKey, LoadedTlsConfig, PemWithExpiry } from "./files.ts";
 
 /** The servers' answer to a client with auto_encrypt. */
 interface Adopted {

@@ -18,19 +18,19 @@ import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { deepEqual } from "../types/same.ts";
 import { ExpiryMonitor } from "./expiry.ts";
 import {
-  parseChainWithKey,
   type LoadedTlsConfig,
   loadFiles,
   noLoadedCertificates,
+  parseChainWithKey,
   pathsOf,
   rejectExpiredReplacement,
 } from "./files.ts";
 import {
-  serviceCertRejectReason,
   type Policy,
-  policyOf,
   type PolicySources,
+  policyOf,
   rpcCallerRejectReason,
+  serviceCertRejectReason,
   type TlsListenerKind,
 } from "./policy.ts";
 

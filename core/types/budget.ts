@@ -3,7 +3,7 @@
  * spent. The limits are in work-limits.ts.
  */
 import { type AgentError, badRequest, rejected } from "./errors.ts";
-import { eventFilterLimits, multiTurnFilterLimits, singleTurnFilterLimits, type StepLimits } from "./work-limits.ts";
+import { eventFilterLimits, multiTurnFilterLimits, type StepLimits, singleTurnFilterLimits } from "./work-limits.ts";
 
 export class StepBudget {
   readonly #stepsAtOnce: number;

@@ -6,8 +6,9 @@
  *
  *   new key ──► probation ──idle──► evicted, its hash is kept ──set again──► protected
  */
-import type { Millis } from "./ids.ts";
+
 import type { CacheBudget } from "./cache-budget.ts";
+import type { Millis } from "./ids.ts";
 
 const probationIdleMax: Millis = 10_000;
 /** Longer than a blocking query waits by default. */

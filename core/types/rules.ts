@@ -2,8 +2,9 @@
  * Checks arguments for callers whom no compiler checks. `proconsul/client` includes this file, so
  * it imports little. No message quotes a value, which may be a secret.
  */
-import { parseDuration } from "./parse-duration.ts";
+
 import { messageOf } from "./errors.ts";
+import { parseDuration } from "./parse-duration.ts";
 
 /** Milliseconds, or a text with the units ms, s, m and h, such as "1m30s". */
 export type Duration = number | string;

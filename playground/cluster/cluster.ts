@@ -6,6 +6,10 @@
  *   clock.ts              the time of all agents
  */
 import { signal } from "@preact/signals";
+import { type ClusterHandle, type ClusterMember, createEmbeddedCluster } from "../../adapters/compose/cluster/cluster.ts";
+import type { Preset } from "../../adapters/compose/embed.ts";
+import { featurePlugins } from "../../adapters/compose/features.ts";
+import { createRuntime } from "../../adapters/web/runtime.ts";
 import { network } from "../../core/agent/network.ts";
 import type { Hooks } from "../../core/plugin/hooks.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
@@ -14,10 +18,6 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { summaryRpcMethodsPlugin } from "../../plugins/http/routes/summary-methods.ts";
-import { type ClusterHandle, type ClusterMember, createEmbeddedCluster } from "../../adapters/compose/cluster/cluster.ts";
-import type { Preset } from "../../adapters/compose/embed.ts";
-import { featurePlugins } from "../../adapters/compose/features.ts";
-import { createRuntime } from "../../adapters/web/runtime.ts";
 import { type DnsInPage, dnsInPage } from "./dns.ts";
 import { type AgentStatus, leaderAmong } from "./status.ts";
 

@@ -1,10 +1,11 @@
 /** The real command line, with the shell's process as its host. */
+
+import { compression } from "../../adapters/shared/compression.ts";
 import type { Host, HttpClient } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { interrupted, type Process } from "./program.ts";
-import { compression } from "../../adapters/shared/compression.ts";
 
 const refuse = (message: string) => () => Promise.reject(new AgentError("not-supported", { message }));
 

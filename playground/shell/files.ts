@@ -1,5 +1,5 @@
 /** Files in memory, with the methods and error texts of `Host`. A folder exists by its content. */
-import { type ByteContent, type Bytes, readWhole, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, concat, emptyBytes, readWhole, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
 /** Of all files together, and of the content of one pipe. */

@@ -9,16 +9,17 @@
  *
  * The stages of a pipeline run one after the other.
  */
-import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+
 import type { CommandLine, ProcessRunner } from "../../core/ports/process-runner.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
-import { Pipe } from "./pipe.ts";
-import { interrupted, type Process, type Program } from "./program.ts";
+import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
+import { messageOf } from "../../core/types/errors.ts";
 import { agentPrograms } from "./agents.ts";
 import { consul } from "./consul.ts";
 import { curl } from "./curl.ts";
 import { dig } from "./dig.ts";
+import { Pipe } from "./pipe.ts";
+import { interrupted, type Process, type Program } from "./program.ts";
 import { expand, parse, type Stage } from "./syntax.ts";
 import { assignment, tools } from "./tools.ts";
 

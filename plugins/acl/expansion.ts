@@ -1,15 +1,15 @@
 /** The expansion of a token: the records that it links to, and the settings that apply. */
 import {
+  type AclRecordByTable,
   type AclRecordQueryKind,
   aclRecordQuery,
-  type AclRecordByTable,
   type Call,
   decodeAclRecord,
   encodeAclRecord,
   Fields,
   type PolicyOrRoleLink,
-  readCall,
   type ReadOptions,
+  readCall,
   type Struct,
   structsField,
   type TokenRecord,

@@ -1,15 +1,15 @@
 /** Finds and completes records, and has those with which every cluster begins. */
 import {
-  type UnindexedAclRecord,
-  type AclRecordQueryKind,
-  aclRecordQuery,
   type AclRecordByTable,
+  type AclRecordQueryKind,
   type AclTable,
+  aclRecordQuery,
   type Catalog,
   hashSecret,
   newToken,
   readOnlyPolicyId,
   type TokenRecord,
+  type UnindexedAclRecord,
 } from "../../core/agent/internal.ts";
 import type { Clock, Crypto } from "../../core/plugin/mod.ts";
 

@@ -1,18 +1,18 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
 import type {
-  AclRecordInput,
   AclRecordByTable,
+  AclRecordInput,
   AclTable,
   BlockingOptions,
   Consistency,
-  TokenWithRolesAndPolicies,
   LogIndex,
   ReadOptions,
   TokenRecord,
+  TokenWithRolesAndPolicies,
 } from "../../core/agent/internal.ts";
 import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.ts";
-import type { LegacyDraft, LegacyToken } from "./legacy.ts";
 import type { AclDecisionExplanation, PolicySuggestion } from "./authorization.ts";
+import type { LegacyDraft, LegacyToken } from "./legacy.ts";
 
 export interface AclAdminApi {
   /**

@@ -13,8 +13,8 @@ import {
   type AgentConfig,
   type AgentTokensApi,
   type Logger,
-  messageOf,
   type Millis,
+  messageOf,
   type StoreApi,
   type Timer,
 } from "../../core/plugin/mod.ts";

@@ -1,6 +1,7 @@
 /** Our providers. Each is loaded when it is first named, so that the others cost no memory. */
-import { AgentError } from "../../core/types/errors.ts";
+
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import { AgentError } from "../../core/types/errors.ts";
 
 const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: DiscoveryProvider }>>> = {
   // Anywhere

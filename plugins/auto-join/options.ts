@@ -1,8 +1,8 @@
 /** The keys of an entry, as its provider declares them. */
-import { type NetworkInterfaceSource, expandEmbeddedAddress } from "../../core/config/addresses/addresses.ts";
+import { expandEmbeddedAddress, type NetworkInterfaceSource } from "../../core/config/addresses/addresses.ts";
+import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
 export function resolveProviderOptions(

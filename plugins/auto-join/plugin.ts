@@ -20,9 +20,10 @@
  * Entries come from local configuration only. Over the API, `provider=exec` would let any caller
  * run programs.
  */
-import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
+
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { kubernetesClients } from "../../core/plugin/kubernetes.ts";
+import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
 import { openJoinAddressSource } from "./source.ts";
 
 export const autoJoinPlugin: Plugin = {

@@ -2,6 +2,7 @@
 import type { AutoJoinSource } from "../../core/api/discovery.ts";
 import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
+import type { DiscoveryContext, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -9,8 +10,7 @@ import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { oneLine } from "../../core/types/one-line.ts";
 import { loadProvider } from "./built-in.ts";
-import type { DiscoveryContext, DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { resolveProviderOptions, hideSecrets } from "./options.ts";
+import { hideSecrets, resolveProviderOptions } from "./options.ts";
 
 const discoveryTimeout: Millis = 30_000;
 const addressesMax = 1000;

@@ -10,10 +10,10 @@ import type {
   SubjectAltNames,
   Validity,
 } from "../../core/ports/certificates.ts";
+import type { Crypto } from "../../core/ports/crypto.ts";
 import { toHex, utf8 } from "../../core/types/bytes.ts";
 import { CommandError, orFail, printLine } from "./command.ts";
 import type { CliContext } from "./context.ts";
-import type { Crypto } from "../../core/ports/crypto.ts";
 
 const serialBytes = 16;
 

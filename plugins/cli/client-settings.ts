@@ -10,7 +10,7 @@ import {
   readToken,
   type SettingSource,
 } from "../../core/api/client-credentials.ts";
-import { printError, CommandError } from "./command.ts";
+import { CommandError, printError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 
 /** The values of the shared flags. Commands without the server flags lack the last three. */

@@ -14,12 +14,12 @@
  * each command loads only what it needs.
  */
 import { messageOf } from "../../core/types/errors.ts";
-import { type Call, CommandError, printError, type LoadedCommand, printLine } from "./command.ts";
-import { children, entries, type Entry } from "./command-table.ts";
+import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";
 import { commandHelp } from "./command-help.ts";
+import { children, type Entry, entries } from "./command-table.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
-import { leftOutHelp, groupHelp, rootHelp, usageLine, leftOutMessage } from "./help.ts";
+import { groupHelp, leftOutHelp, leftOutMessage, rootHelp, usageLine } from "./help.ts";
 import { leftOutFlagMessage } from "./left-out.ts";
 
 /** Runs the command and resolves with the exit code. All output has been written by then. */

@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../core/types/errors.ts";
 import type { CliContext } from "./context.ts";
-import type { FlagOccurrence, FlagValues, Flags } from "./flags.ts";
+import type { FlagOccurrence, Flags, FlagValues } from "./flags.ts";
 
 export interface Command<Definitions extends Flags> {
   /** The text after "Usage: ", such as "consul kv put [options] KEY [DATA]". */

@@ -10,8 +10,8 @@ import { isChangedByUrlParser } from "../../core/go/url.ts";
 import type { DirectRequest, DirectResponse, HttpClientResponse, HttpServeOptions } from "../../core/ports/http.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import type { Api } from "./api/api.ts";
 import { consoleRoute } from "../ui/extension.ts";
+import type { Api } from "./api/api.ts";
 
 interface ConsoleProxy {
   readonly api: Api;

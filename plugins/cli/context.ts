@@ -2,24 +2,25 @@
  * Everything that the command line needs from its runtime: ports, and a function that runs an
  * agent.
  */
+
+import type { ArchiveMeta } from "../../core/archive/format.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import type { PluginEntry } from "../../core/config/plugins.ts";
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
+import type { Compression } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
-import type { ArchiveMeta } from "../../core/archive/format.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
-import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { FlagOccurrence } from "./flags.ts";
-import type { Compression } from "../../core/ports/mod.ts";
 
 export interface CliContext {
   /** The arguments after the program's name. */

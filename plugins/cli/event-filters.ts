@@ -1,10 +1,10 @@
 /** Fires the events of `event` and `exec`, whose flags choose agents by regular expressions. */
 import { compileRegex } from "../../core/go/regexp.ts";
-import { CommandError } from "./command.ts";
-import { textFlag } from "./flags.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { type Api, parseJsonBody } from "./api/api.ts";
 import { fieldText } from "./api/fields.ts";
+import { CommandError } from "./command.ts";
+import { textFlag } from "./flags.ts";
 
 export const filterFlags = {
   node: textFlag("Only agents whose node name matches.", "regexp"),

@@ -3,8 +3,8 @@
  * last.
  */
 import { type ExactJson, isObject } from "../../core/types/json.ts";
-import { formatTable } from "./table.ts";
 import { fieldsOf, recordListOf } from "./api/fields.ts";
+import { formatTable } from "./table.ts";
 
 export function formatSuspicionEvidence(response: ExactJson): string {
   const found = fieldsOf(response);

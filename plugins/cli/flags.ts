@@ -9,11 +9,12 @@
  * So the parser must know the flags' definitions. Rewriting "-x" to "--x" for another parser would
  * not work.
  */
-import { goQuote, setOwnProperty } from "../../core/go/text.ts";
-import type { Millis } from "../../core/types/ids.ts";
-import { unreachable } from "../../core/types/errors.ts";
-import { atoi, parseBool, parseInt64, parseUint64 } from "../../core/go/numbers.ts";
+
 import { parseDuration } from "../../core/go/duration.ts";
+import { atoi, parseBool, parseInt64, parseUint64 } from "../../core/go/numbers.ts";
+import { goQuote, setOwnProperty } from "../../core/go/text.ts";
+import { unreachable } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 
 interface FlagText {
   /** The description for the help, in one or more sentences. */

@@ -1,16 +1,17 @@
 /** The flags and the output that `consul invite` and `consul rendezvous invite` share. */
-import { formatDuration } from "../../core/go/duration.ts";
+
 import { describeIssuer, isOnLoopback, parseCode } from "../../core/acl/join-code.ts";
 import {
   defaultJoinCodeLimits,
-  joinCodeIdPattern,
   type JoinCodeLimits,
+  joinCodeIdPattern,
   type ListedJoinCode,
   validateJoinCodeLimits,
 } from "../../core/catalog/model/join-code-records.ts";
-import { type Call, CommandError, printError, orFail, printLine } from "./command.ts";
-import { formatTable } from "./table.ts";
+import { formatDuration } from "../../core/go/duration.ts";
+import { type Call, CommandError, orFail, printError, printLine } from "./command.ts";
 import { switchFlag, textFlag } from "./flags.ts";
+import { formatTable } from "./table.ts";
 
 export const inviteFlags = {
   ttl: { kind: "duration", initial: defaultJoinCodeLimits.ttl, help: "How long the code can be used, up to 720h." },

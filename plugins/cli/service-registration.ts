@@ -2,14 +2,15 @@
  * Turns a service definition into the body of PUT /v1/agent/service/register. Fields that are not
  * set are left out, so that the agent chooses their defaults.
  */
-import { formatDuration } from "../../core/go/duration.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
-import { isZeroValue, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
-import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
+
 import { servicePortShape } from "../../core/catalog/model/record-tables.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
+import { formatDuration } from "../../core/go/duration.ts";
 import { list } from "../../core/schema/schema.ts";
 import { mapFields, renameFields, shapeVariant } from "../../core/schema/table.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
+import { isZeroValue, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
 
 // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
 // cannot register the service in the catalog. So the token stays.

@@ -9,12 +9,12 @@
  * which needs no certificate. So a client recovers even after its own has expired.
  */
 import {
-  randomBelow,
   type Call,
   type Certificates,
   type ClientContext,
   dialPrerequisites,
   type Random,
+  randomBelow,
 } from "../../core/agent/internal.ts";
 import {
   type Address,
@@ -25,15 +25,15 @@ import {
   formatAddress,
   type Lifecycle,
   type Logger,
-  messageOf,
   type Millis,
-  pause,
+  messageOf,
   type PluginContext,
+  pause,
   randomBetween,
   type StoreApi,
 } from "../../core/plugin/mod.ts";
 import { leafSubjectNames, placeholderTrustDomain } from "./ca/names.ts";
-import { autoEncryptSignCall, type AutoEncryptResponse } from "./ca/rpc.ts";
+import { type AutoEncryptResponse, autoEncryptSignCall } from "./ca/rpc.ts";
 import { renewalDelay } from "./leaf-holder.ts";
 
 /** How often a client that knows no server looks for one. */

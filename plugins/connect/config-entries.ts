@@ -3,25 +3,25 @@
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
 import {
-  caseInsensitiveKey,
-  normalizeAndValidateEntry,
   type Command,
   type ConfigEntry,
   type ConfigEntryRecord,
+  caseInsensitiveKey,
   entryKinds,
-  storedOrDerivedId,
   type Intention,
   intentionsKind,
   isEntryKind,
   isPrimaryDatacenter,
   type LeaderRoutine,
-  unsupportedEntryKinds,
+  normalizeAndValidateEntry,
   SecondaryReplicator,
   type SecondaryReplicatorOptions,
+  storedOrDerivedId,
+  unsupportedEntryKinds,
 } from "../../core/agent/internal.ts";
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
 import { supportsIntentionEntries } from "./supported-kinds.ts";
-import { type TableReplicationSpec, tableReplicator, type TableReplicatorOptions } from "./table-copy.ts";
+import { type TableReplicationSpec, type TableReplicatorOptions, tableReplicator } from "./table-copy.ts";
 
 interface ConfigEntryRoutineOptions extends SecondaryReplicatorOptions, TableReplicatorOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;

@@ -10,12 +10,12 @@
  */
 import {
   type BlockingOptions,
-  LruCache,
   type CacheMeta,
+  effectiveWait,
   FairSemaphore,
+  LruCache,
   type ServiceId,
   Turns,
-  effectiveWait,
   untilPermissionsChange,
   type WriteOptions,
 } from "../../core/agent/internal.ts";
@@ -25,14 +25,14 @@ import {
   cancelledError,
   hasErrorCode,
   type Millis,
-  randomBetween,
   type Runtime,
+  randomBetween,
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { leafSubjectNames, csrError } from "./ca/names.ts";
+import { csrError, leafSubjectNames } from "./ca/names.ts";
 import type { CaApi, IssuedCert } from "./ca/rpc.ts";
-import { LeafRenewer, type Leaf } from "./leaf-holder.ts";
+import { type Leaf, LeafRenewer } from "./leaf-holder.ts";
 
 /** A certificate with its key and chain takes about 2 KB. */
 const leavesMax = 8192;

@@ -1,6 +1,6 @@
 /** Holds one certificate, and decides when the next one is due. */
 import type { Random, Validity } from "../../core/agent/internal.ts";
-import { AgentError, type EpochMillis, messageOf, type Millis, randomBetween, type Runtime } from "../../core/plugin/mod.ts";
+import { AgentError, type EpochMillis, type Millis, messageOf, type Runtime, randomBetween } from "../../core/plugin/mod.ts";
 import type { IssuedCert } from "./ca/rpc.ts";
 
 const retryMin: Millis = 5000;

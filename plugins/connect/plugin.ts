@@ -30,9 +30,9 @@ import {
 import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
 import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/internal.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
-import { CaProvider } from "./ca/provider.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaLeaderRoutine } from "./ca/leader.ts";
+import { CaProvider } from "./ca/provider.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
 import { configEntryLeaderRoutine, intentionReplicationRoutine } from "./config-entries.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";

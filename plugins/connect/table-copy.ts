@@ -1,15 +1,15 @@
 /** A round of replication for a table whose list has the whole records. */
 import {
-  waitForPrimaryChange,
   type Command,
   type Indexed,
-  type ResultItemOf,
   type LogIndex,
-  type QueryOf,
   type PrimaryReadOptions,
+  type QueryOf,
   type ReplicationRound,
+  type ResultItemOf,
   type ServerContext,
   Turns,
+  waitForPrimaryChange,
   writeReplicatedRecords,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Clock, deepEqual, type StoreApi } from "../../core/plugin/mod.ts";

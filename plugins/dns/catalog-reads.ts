@@ -7,30 +7,30 @@
  * to build and hash one.
  */
 import { isUnknownTokenError } from "../../core/acl/denial.ts";
+import type { AgentApi } from "../../core/api/agent.ts";
+import { stalenessOf } from "../../core/api/cache.ts";
 import {
-  type ExecuteResponse,
   type ExecuteRequest,
+  type ExecuteResponse,
   executionCacheKey,
   type QueryExecutor,
 } from "../../core/api/prepared-queries.ts";
+import { type CachedResult, type Consistency, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
 import {
-  type QueryResults,
-  resultFromItems,
-  type ResultItemOf,
   type QueryKind,
   type QueryOf,
+  type QueryResults,
+  type ResultItemOf,
+  resultFromItems,
 } from "../../core/catalog/model/queries.ts";
-import type { AgentApi } from "../../core/api/agent.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
-import { stalenessOf } from "../../core/api/cache.ts";
-import { type Consistency, type CachedResult, type SharedRead, viewStalenessMax } from "../../core/api/store.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { hasErrorCode } from "../../core/types/errors.ts";
 import { collectInSteps, type Steps } from "../../core/types/steps.ts";
-import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeNodeMetaTxt, ServiceRecords } from "./instances.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
 import type { ServiceTarget } from "./names.ts";
 import type { Settings } from "./settings.ts";
 import type { StaleReadFlag } from "./stale.ts";

@@ -5,19 +5,20 @@
  *   ServiceRecords ── entries(SRV) ──► per instance: one SRV record, its address, and the metadata of its node
  *                 └── entries(A)   ──► per instance: one address, or a host name that must be resolved
  */
+
+import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 import type { CheckServiceNode, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
+import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { inTurns } from "../../core/time/turns.ts";
-import { LruCache } from "../../core/types/lru-cache.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";
+import { LruCache } from "../../core/types/lru-cache.ts";
 import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/types/steps.ts";
 import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
-import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, isNameLengthValid } from "./message.ts";
-import { addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes, addressMatchesQueryType } from "./records.ts";
+import { addressMatchesQueryType, addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes } from "./records.ts";
 import type { Settings } from "./settings.ts";
-import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 
 export interface InstanceAnswer {
   /** Entries with equal keys count as one answer. */

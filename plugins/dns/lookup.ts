@@ -7,6 +7,7 @@
  */
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
+import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
 import { randomBelow } from "../../core/ports/random.ts";
 import { inTurns } from "../../core/time/turns.ts";
@@ -14,34 +15,33 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogReadsOptions, type DottedNodeOrQueryNames, isLocalDatacenter } from "./catalog-reads.ts";
-import { type MaybePromise, then } from "./maybe-promise.ts";
 import {
+  type AnswerPool,
   cnameRecord,
-  trimTrailingDot,
-  type InstanceAnswerPools,
   groupIntoAnswerPools,
   type InstanceAnswer,
-  nodeMetaTxtRecords,
-  nodeAddress,
-  type AnswerPool,
-  type ServiceRecords,
+  type InstanceAnswerPools,
   type Nameserver,
+  nodeAddress,
+  nodeMetaTxtRecords,
+  type ServiceRecords,
+  trimTrailingDot,
 } from "./instances.ts";
-import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
 import { isNameLengthValid } from "./message.ts";
-import { zoneOf, type ServiceTarget, splitName, type LookupTarget, parseLookupTarget } from "./names.ts";
+import { type LookupTarget, parseLookupTarget, type ServiceTarget, splitName, zoneOf } from "./names.ts";
 import { preparedQueryAnswerPools, sourceIpOf } from "./prepared.ts";
 import {
+  addressMatchesQueryType,
   addressRecord,
   type DnsRecord,
   type OwnerName,
   rcodes,
   recordType,
   recordTypes,
-  addressMatchesQueryType,
 } from "./records.ts";
 import type { Settings } from "./settings.ts";
-import { type StaleReadFlag, LocallyKnownFailures } from "./stale.ts";
+import { LocallyKnownFailures, type StaleReadFlag } from "./stale.ts";
 
 export interface Question {
   readonly labels: readonly string[];

@@ -8,8 +8,8 @@
  */
 import dnsPacket from "dns-packet";
 import { copyBytes, headerBytes, readUint16 } from "../../core/dns/packets.ts";
-import { type Bytes, utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { type Bytes, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
 
 export const messageBytesMax = 65535;

@@ -12,8 +12,9 @@
  * A name with names below it exists, even without records (RFC 8020). Resolvers that minimise query
  * names (RFC 9156) ask for each such parent first, and give up at NXDOMAIN.
  */
-import { type Bytes, fromHex } from "../../core/types/bytes.ts";
+
 import { formatIpv6 } from "../../core/go/ip.ts";
+import { type Bytes, fromHex } from "../../core/types/bytes.ts";
 import { recordTypes } from "./records.ts";
 
 export type LookupTarget =

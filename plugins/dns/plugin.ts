@@ -16,10 +16,11 @@
  *   - A UDP answer is never longer than the client accepts.
  *   - Names that do not exist leave nothing in the store.
  */
-import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
+
 import type { ListenAddress } from "../../core/config/config.ts";
+import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
-import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, StreamListener } from "../../core/ports/mod.ts";
+import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, StreamListener } from "../../core/ports/mod.ts";
 import { AgentError, assert, hasErrorCode } from "../../core/types/errors.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";

@@ -5,7 +5,7 @@ import { parseDuration } from "../../core/go/duration.ts";
 import { formatIp, parseSocketIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Steps } from "../../core/types/steps.ts";
-import { type InstanceAnswerPools, buildAnswerPools } from "./instances.ts";
+import { buildAnswerPools, type InstanceAnswerPools } from "./instances.ts";
 import type { DnsQuery } from "./message.ts";
 import { type Settings, toTtlSeconds } from "./settings.ts";
 

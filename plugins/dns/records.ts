@@ -2,9 +2,10 @@
  * Resource records before they are written into a message. Addresses and texts are already encoded.
  * Names are not, because their compressed form depends on the names before them in the message.
  */
-import type { StringMap } from "../../core/types/json.ts";
+
 import type { Bytes } from "../../core/types/bytes.ts";
 import { unreachable } from "../../core/types/errors.ts";
+import type { StringMap } from "../../core/types/json.ts";
 
 /** The numbers of the record types that this plugin uses, as assigned by IANA. */
 export const recordTypes = {

@@ -2,17 +2,17 @@
  * Asks other DNS servers (recursors) about names outside our zones, one after the other and over
  * the client's own transport. Answers are forwarded unchanged.
  */
-import { queryServer, type DnsRuntimePorts, type DnsRequest } from "../../core/dns/exchange.ts";
+import { type DnsRequest, type DnsRuntimePorts, queryServer } from "../../core/dns/exchange.ts";
 import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
+import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { type Clock, type Logger, type Metrics, type Random, type Streams, shuffle } from "../../core/ports/mod.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import { type Clock, type Logger, type Metrics, type Random, shuffle, type Streams } from "../../core/ports/mod.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import { decodeUpstream, type DnsQuery, questionText } from "./message.ts";
-import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { type DnsQuery, decodeUpstream, questionText } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { QuerySender } from "./size.ts";

@@ -5,15 +5,15 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, rcodeOf } from "./lookup.ts";
-import { decodeQuery, type DnsQuery, questionText, replyFlags, cloneQuery } from "./message.ts";
+import { type MaybePromise, then } from "./maybe-promise.ts";
+import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";
 import { parseLookupTarget } from "./names.ts";
 import { withSubnetScope } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsFor, settingsOf } from "./settings.ts";
-import { answersMax, type QuerySender, truncateRecursorReply, encodeReplyToFit, type Transport } from "./size.ts";
+import { answersMax, encodeReplyToFit, type QuerySender, type Transport, truncateRecursorReply } from "./size.ts";
 import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
 
 const flagAuthoritative = 0x0400;

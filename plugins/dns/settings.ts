@@ -1,8 +1,8 @@
 import type { AgentConfig } from "../../core/config/config.ts";
+import { parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { splitName, zoneOf, type Zones } from "./names.ts";
+import { splitName, type Zones, zoneOf } from "./names.ts";
 import type { SizeRules } from "./size.ts";
 
 /** The agent's settings in the form that DNS needs, computed once per configuration. */

@@ -13,12 +13,13 @@
  * limit. If removing answers is not enough, the additional section is removed as well, and then all
  * records; the reply is marked as truncated.
  */
+
+import { readUint16 } from "../../core/dns/packets.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { readUint16 } from "../../core/dns/packets.ts";
 import { type DnsQuery, flagTruncated, messageBytesMax } from "./message.ts";
 import { type DnsRecord, recordTypes } from "./records.ts";
-import { optRecordLength, uncompressedLength, type Sections, copyWrittenMessage, writeReply } from "./writer.ts";
+import { copyWrittenMessage, optRecordLength, type Sections, uncompressedLength, writeReply } from "./writer.ts";
 
 export type Transport = "udp" | "tcp";
 

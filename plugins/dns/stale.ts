@@ -3,11 +3,11 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { foldCase } from "../../core/types/names.ts";
 import { deepEqual } from "../../core/types/same.ts";
 import type { DnsQuery } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Sections } from "./writer.ts";
-import { foldCase } from "../../core/types/names.ts";
 
 /**
  * In seconds. RFC 8767 demands more than 0, and suggests 30. This is less, because gossip goes on

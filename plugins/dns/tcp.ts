@@ -4,20 +4,21 @@
  * A connection handles one question at a time. Further questions stay in the socket until the
  * answers are written, so a client cannot queue an unlimited number of them.
  */
+
+import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core/dns/frames.ts";
+import { headerBytes } from "../../core/dns/packets.ts";
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
+import { SharedTurns } from "../../core/time/turns.ts";
+import {
+  capSlotsByDescriptors,
+  handshakeCost,
+  publicListenerCpuShare,
+  TimeBudget,
+  UnauthenticatedSlots,
+} from "../../core/time/unauthenticated.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import { type FrameReader, encodeFrames, readFrame, takeFrame } from "../../core/dns/frames.ts";
-import { headerBytes } from "../../core/dns/packets.ts";
-import {
-  handshakeCost,
-  capSlotsByDescriptors,
-  publicListenerCpuShare,
-  UnauthenticatedSlots,
-  TimeBudget,
-} from "../../core/time/unauthenticated.ts";
-import { SharedTurns } from "../../core/time/turns.ts";
 
 /** The maximum number of open connections. A further one takes the place of an old one. */
 const connectionsMax = 1024;

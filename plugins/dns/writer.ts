@@ -5,9 +5,10 @@
  * All answers are written into the same buffer. This is safe because writing is synchronous and
  * `copyWrittenMessage` returns a copy.
  */
-import { assert, unreachable } from "../../core/types/errors.ts";
+
+import { allocateSendBuffer, headerBytes, labelBytesMax, readUint16 } from "../../core/dns/packets.ts";
 import { type Bytes, utf8BinaryString } from "../../core/types/bytes.ts";
-import { headerBytes, labelBytesMax, allocateSendBuffer, readUint16 } from "../../core/dns/packets.ts";
+import { assert, unreachable } from "../../core/types/errors.ts";
 import { type DnsQuery, type Edns, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type OwnerName, recordType, recordTypes } from "./records.ts";
 

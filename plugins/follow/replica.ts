@@ -9,7 +9,6 @@
 import type { ServerContext } from "../../core/agent/extension.ts";
 import {
   AgentError,
-  randomBetween,
   CancelSource,
   type EpochMillis,
   hasErrorCode,
@@ -19,13 +18,14 @@ import {
   messageOf,
   pause,
   type Runtime,
+  randomBetween,
   type TxnOp,
   text,
   toHex,
   utf8,
 } from "../../core/plugin/mod.ts";
-import { type ChangeBatch, type Cursor, type OriginClient, configuredStreams } from "./origin.ts";
-import { affectsOtherRows, diffOperations, orderOperations, changesToTxnOperations, type ReplicationStream } from "./rows.ts";
+import { type ChangeBatch, type Cursor, configuredStreams, type OriginClient } from "./origin.ts";
+import { affectsOtherRows, changesToTxnOperations, diffOperations, orderOperations, type ReplicationStream } from "./rows.ts";
 import { type FollowSettings, followConfigError } from "./settings.ts";
 
 const fileName = "follow";

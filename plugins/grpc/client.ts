@@ -1,17 +1,17 @@
 /** The calls of a client agent. */
 import { firstByte, type Http2, type Http2Stream, type WriteOptions } from "../../core/agent/internal.ts";
 import {
-  abortWith,
   AgentError,
-  type Bytes,
+  abortWith,
   type ByteStream,
+  type Bytes,
   type Clock,
   type ErrorCode,
   hasErrorCode,
   type Millis,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { statusCodes, contentType, frameMessage, headerValue, messagesOf, tokenHeader } from "./grpc.ts";
+import { contentType, frameMessage, headerValue, messagesOf, statusCodes, tokenHeader } from "./grpc.ts";
 
 export interface Dialer {
   readonly http2: Http2;

@@ -5,9 +5,9 @@
 import {
   type AclApi,
   type Caller,
+  effectiveWait,
   type Random,
   type ServerContext,
-  effectiveWait,
   untilPermissionsChange,
   withJitter,
 } from "../../core/agent/internal.ts";
@@ -18,8 +18,8 @@ import {
   type Clock,
   emptyBytes,
   type Millis,
-  parseDuration,
   type Permission,
+  parseDuration,
 } from "../../core/plugin/mod.ts";
 import { type Call, frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";

@@ -4,14 +4,14 @@
  */
 import {
   type CheckServiceNode,
-  type ServiceHealthFeed,
-  serviceInstanceKey,
   healthQueryForSubscription,
-  readCacheKey,
   type ReadOptions,
-  stateReplacedReason,
+  readCacheKey,
+  type ServiceHealthFeed,
   type SharedTurns,
   type SubscriptionKey,
+  serviceInstanceKey,
+  stateReplacedReason,
 } from "../../core/agent/internal.ts";
 import type { StoreApi } from "../../core/plugin/mod.ts";
 

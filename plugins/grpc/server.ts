@@ -2,16 +2,16 @@
 import { FairSemaphore, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
   AgentError,
-  type Bytes,
   type ByteStream,
+  type Bytes,
   type ErrorCode,
-  messageOf,
   type Millis,
+  messageOf,
   type PluginContext,
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { statusCodes, contentType, headerValue, type GrpcMethodHandler, messagesOf, type Status } from "./grpc.ts";
+import { contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
 import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";

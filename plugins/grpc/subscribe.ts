@@ -10,11 +10,11 @@ import {
   type AclApi,
   batchesOf,
   type ChangeEncoding,
-  encodeCheckServiceNode,
   type CloseReason,
-  findNonDefaultTenancyField,
   type EventWriter,
+  encodeCheckServiceNode,
   type Fields,
+  findNonDefaultTenancyField,
   type InstanceChange,
   type LogIndex,
   type ServerContext,
@@ -23,7 +23,7 @@ import {
   tokenForRemote,
 } from "../../core/agent/internal.ts";
 import { AgentError, type Bytes, type Clock, concat } from "../../core/plugin/mod.ts";
-import { type Call, statusCodes, frameMessage, type GrpcMethodHandler, type Status } from "./grpc.ts";
+import { type Call, frameMessage, type GrpcMethodHandler, type Status, statusCodes } from "./grpc.ts";
 import {
   eventDescriptor,
   healthEventOpCodes,

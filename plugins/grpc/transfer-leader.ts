@@ -2,9 +2,9 @@
 import {
   type AclApi,
   type ClusterApi,
-  requirePermissions,
   permissionsTo,
   rejected,
+  requirePermissions,
   type WriteOptions,
 } from "../../core/agent/internal.ts";
 import { callUnary, type Dialer } from "./client.ts";

@@ -2,14 +2,15 @@
  * Checks the token of a request against what its route needs, and the request against
  * `http_config.block_endpoints` and `http_config.allow_write_http_from`.
  */
-import type { Permission } from "../../core/acl/authorizer.ts";
+
 import { anonymousToken, type Caller } from "../../core/acl/acl.ts";
+import type { Permission } from "../../core/acl/authorizer.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import { permissionForLocalCheck } from "../../core/api/local-access.ts";
-import type { HttpRequest, RoutePermissions, Route } from "./route.ts";
-import { readToken } from "./query.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { inNetworks, parseUnmappedIp } from "../../core/go/ip.ts";
+import { readToken } from "./query.ts";
+import type { HttpRequest, Route, RoutePermissions } from "./route.ts";
 
 export const agentRead: Permission = { resource: "agent", action: "read" };
 export const agentWrite: Permission = { resource: "agent", action: "write" };

@@ -13,25 +13,25 @@
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
+import { escapePath } from "../../core/go/url.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { copyOfText, utf8BinaryString, utf8 } from "../../core/types/bytes.ts";
+import { copyOfText, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
 import { hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { escapePath } from "../../core/go/url.ts";
-import { streamWhileAuthorized, callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor } from "./access.ts";
+import { callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor, streamWhileAuthorized } from "./access.ts";
 import type { ApiContext } from "./context.ts";
-import type { HttpReply, HttpRequest, Route } from "./route.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
 import { gzipIfAccepted } from "./gzip.ts";
-import { createUrlToQueryCache, type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
+import { createUrlToQueryCache, splitBlockingParameters, type UrlToQueryCache } from "./hot-reads.ts";
 import { logError, logFinished, redactUrlTokens } from "./log.ts";
 import { headerToken, parseWait } from "./query.ts";
+import { parseQueryString, type QueryValues } from "./query-string.ts";
+import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type SharedReply, textReply } from "./reply.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
-import { parseQueryString, type QueryValues } from "./query-string.ts";
-import { endpointBlockedReply, emptyReply, errorReply, checkAllowedMethod, textReply, type SharedReply } from "./reply.ts";
-import { type SharedReplyRead, replyWithCurrentIndex } from "./shared.ts";
+import type { HttpReply, HttpRequest, Route } from "./route.ts";
+import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
 interface Routed {

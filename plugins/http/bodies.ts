@@ -1,37 +1,5 @@
 /** Request bodies: Go's structs as {@link GoType}s, and the errors of decoding them. */
 import { defaultPort } from "../../core/catalog/model/ports.ts";
-import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/go/duration.ts";
-import { setOwnProperty } from "../../core/go/text.ts";
-import type { Locality, ServiceFields } from "../../core/catalog/model/records.ts";
-import type { StringMap } from "../../core/types/json.ts";
-import {
-  unsupportedCheckFields,
-  unsupportedNodeFields,
-  unsupportedRegistrationFields,
-  unsupportedServiceFields,
-  tenancyFields,
-} from "../../core/config/definitions/unsupported-fields.ts";
-import type { HttpRequest } from "./route.ts";
-import {
-  any,
-  bool,
-  customUnmarshaler,
-  type Decoded,
-  type DecodedFields,
-  decodeAs,
-  float64,
-  type GoType,
-  allowUnknownFields,
-  map,
-  slice,
-  string,
-  struct,
-} from "../../core/go/json-decode.ts";
-import { JsonError, parseLiteralJsonBody } from "../../core/go/json.ts";
-import { HttpError } from "./reply.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
-import { jsonReader } from "../../core/schema/read.ts";
 import {
   checkFieldsShape,
   checkRecordShape,
@@ -41,6 +9,38 @@ import {
   serviceFieldsShape,
   serviceRecordShape,
 } from "../../core/catalog/model/record-tables.ts";
+import type { Locality, ServiceFields } from "../../core/catalog/model/records.ts";
+import {
+  tenancyFields,
+  unsupportedCheckFields,
+  unsupportedNodeFields,
+  unsupportedRegistrationFields,
+  unsupportedServiceFields,
+} from "../../core/config/definitions/unsupported-fields.ts";
+import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/go/duration.ts";
+import { JsonError, parseLiteralJsonBody } from "../../core/go/json.ts";
+import {
+  allowUnknownFields,
+  any,
+  bool,
+  customUnmarshaler,
+  type Decoded,
+  type DecodedFields,
+  decodeAs,
+  float64,
+  type GoType,
+  map,
+  slice,
+  string,
+  struct,
+} from "../../core/go/json-decode.ts";
+import { setOwnProperty } from "../../core/go/text.ts";
+import { jsonReader } from "../../core/schema/read.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
+import type { StringMap } from "../../core/types/json.ts";
+import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
+import { HttpError } from "./reply.ts";
+import type { HttpRequest } from "./route.ts";
 
 /** The maximum size of a JSON body. Transactions have their own limit. */
 export const jsonBodyBytesMax = 1 << 20;

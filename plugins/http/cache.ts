@@ -1,8 +1,8 @@
 /** The headers of the agent's cache: Cache-Control in requests, X-Cache and Age in replies. */
 import type { CacheFetchOptions, CacheMeta } from "../../core/api/cache.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { HttpRequest } from "./route.ts";
 import { HttpError } from "./reply.ts";
+import type { HttpRequest } from "./route.ts";
 
 export function cacheHeaders({ isHit, age }: CacheMeta): string[] {
   return isHit ? ["X-Cache", "HIT", "Age", String(Math.trunc(age / 1000))] : ["X-Cache", "MISS"];

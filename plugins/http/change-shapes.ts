@@ -1,7 +1,7 @@
 /** The JSON of changes and of versions of keys. Their records look as in the rest of the API. */
-import type { Change, RecordByChangeKind, ChangeKind } from "../../core/catalog/model/changes.ts";
-import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
+import type { Change, ChangeKind, RecordByChangeKind } from "../../core/catalog/model/changes.ts";
 import type { KvRecord, LeaderTime } from "../../core/catalog/model/records.ts";
+import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import { jsonString } from "../../core/go/json-write.ts";
 import { formatLocalTimestamp, utc } from "../../core/types/time-zone.ts";
 import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";

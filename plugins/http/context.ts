@@ -1,32 +1,33 @@
 /** The parts that every route needs, and the way in which routes answer shared reads. */
-import type { Cancel } from "../../core/types/cancel.ts";
-import type { QueryResults, ResultItemOf, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+
 import type { AgentApi } from "../../core/api/agent.ts";
 import { stalenessOf } from "../../core/api/cache.ts";
 import { readCacheKey } from "../../core/api/read-key.ts";
 import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
+import type { QueryKind, QueryOf, QueryResults, ResultItemOf } from "../../core/catalog/model/queries.ts";
+import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
+import type { PluginContext } from "../../core/plugin/plugin.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
-import type { LogMonitor, Logger, Metrics } from "../../core/ports/telemetry.ts";
+import type { Logger, LogMonitor, Metrics } from "../../core/ports/telemetry.ts";
+import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpReply, HttpRequest } from "./route.ts";
-import type { PluginContext } from "../../core/plugin/plugin.ts";
-import { jsonArrayPieces, type JsonListEncoding, type JsonTextParts } from "../../core/go/json-write.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
 import { errorReply, jsonBody } from "./reply.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
 import {
-  effectiveConsistency,
   buildRenderedReply,
+  createSharedReplyRead,
+  effectiveConsistency,
+  errorMetaHeaders,
   type RenderedReply,
   renderListReplyUnlessLarge,
   renderObjectReply,
-  type SharedReplyRead,
-  createSharedReplyRead,
   replyWithCurrentIndex,
-  errorMetaHeaders,
+  type SharedReplyRead,
 } from "./shared.ts";
 
 export interface ApiContext {

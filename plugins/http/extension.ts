@@ -11,11 +11,13 @@
  */
 
 // Routes and middleware.
+
+export { type HttpMiddleware, honoRoute, httpMiddleware } from "./hono.ts";
 export { type HttpReply, type HttpRequest, httpRoutes, type Route } from "./route.ts";
-export { honoRoute, type HttpMiddleware, httpMiddleware } from "./hono.ts";
 
 // Requests and replies, with Consul's parameters and headers.
-export { readToken } from "./token.ts";
+
 export { isPretty, parseWriteOptions } from "./query.ts";
 export { jsonReply } from "./reply.ts";
 export { serveQuery } from "./serve-query.ts";
+export { readToken } from "./token.ts";

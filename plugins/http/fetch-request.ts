@@ -4,8 +4,8 @@ import type { Address } from "../../core/ports/net.ts";
 import { type Bytes, emptyBytes, readWhole } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { HttpReply } from "./route.ts";
 import { anyCancel, bodyTooLargeError } from "./request.ts";
+import type { HttpReply } from "./route.ts";
 
 export class FetchRequest implements DirectRequest {
   readonly target: string;

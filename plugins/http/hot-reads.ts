@@ -2,9 +2,10 @@
  * Remembers which shared read answers a request target. After the router has answered a target
  * once, the next such request needs one lookup instead of parsing and routing.
  */
+
+import type { CacheBudget } from "../../core/types/cache-budget.ts";
 import { LruCache } from "../../core/types/lru-cache.ts";
 import type { SharedReplyRead } from "./shared.ts";
-import type { CacheBudget } from "../../core/types/cache-budget.ts";
 
 /** The maximum number of remembered targets. */
 const hotTargetsMax = 8192;

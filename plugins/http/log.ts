@@ -1,9 +1,10 @@
 /** Writes requests to the log. */
+
+import { formatDuration } from "../../core/go/duration.ts";
 import { redactTokenParameter } from "../../core/go/http-url.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { formatDuration } from "../../core/go/duration.ts";
 import { HttpError } from "./reply.ts";
 
 interface Logged {

@@ -14,22 +14,23 @@
  * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
  * (`hotTargetsMax`). The core limits waiting requests and encoded responses.
  */
-import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
-import { CancelSource } from "../../core/time/cancel-source.ts";
+
 import { clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
+import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
+import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
-import { httpRoutes, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
+import { httpMiddleware, withMiddleware } from "./hono.ts";
 import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
+import { httpRoutes, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
-import { httpMiddleware, withMiddleware } from "./hono.ts";
 
 /**
  * The maximum size of the request line and the headers together. Go's server has the same limit: 1

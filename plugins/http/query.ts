@@ -2,20 +2,21 @@
  * Reads the parameters that most endpoints have: consistency, blocking, datacenter and namespace.
  * The first error is the only one that a client sees, so they are read in Consul's order.
  */
-import { parseDuration } from "../../core/go/duration.ts";
-import { goQuote } from "../../core/go/text.ts";
+
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { BlockingOptions, Consistency, ReadOptions, WriteOptions } from "../../core/api/store.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
+import { parseDuration } from "../../core/go/duration.ts";
+import { parseBool, parseUint64 } from "../../core/go/numbers.ts";
+import { goQuote } from "../../core/go/text.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
-import type { HttpRequest } from "./route.ts";
-import { parseBool, parseUint64 } from "../../core/go/numbers.ts";
 import { HttpError } from "./reply.ts";
+import type { HttpRequest } from "./route.ts";
 import { isPrintable } from "./target.ts";
 import { readToken } from "./token.ts";
 
-export { readToken, headerToken } from "./token.ts";
+export { headerToken, readToken } from "./token.ts";
 
 export interface ReadParameters {
   readonly options: ReadOptions;

@@ -1,9 +1,10 @@
 /** Creates replies with JSON, with text or without a body, and turns errors into replies. */
-import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import type { HttpReply } from "./route.ts";
-import type { SharedBody } from "./gzip.ts";
+
 import { indentJson } from "../../core/go/json-write.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
+import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
+import type { SharedBody } from "./gzip.ts";
+import type { HttpReply } from "./route.ts";
 
 /**
  * A reply that refers to its shared body, which also keeps the compressed form. Its headers must

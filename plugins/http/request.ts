@@ -4,9 +4,9 @@ import { type Bytes, copyOfText } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { jsonBodyLimits } from "../../core/types/work-limits.ts";
-import type { HttpRequest } from "./route.ts";
+import { hotTargetBytesMax, splitBlockingParameters, type UrlToQueryCache } from "./hot-reads.ts";
 import type { QueryValues } from "./query-string.ts";
-import { hotTargetBytesMax, type UrlToQueryCache, splitBlockingParameters } from "./hot-reads.ts";
+import type { HttpRequest } from "./route.ts";
 import type { SharedReplyRead } from "./shared.ts";
 
 const comma = 0x2c;

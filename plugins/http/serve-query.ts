@@ -1,6 +1,6 @@
 /** Blocking queries for the routes of plugins, without the options that only our routes need. */
 import { requireVisible } from "../../core/catalog/model/connect-records.ts";
-import type { QueryResults, QueryKind, QueryOf } from "../../core/catalog/model/queries.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../../core/catalog/model/queries.ts";
 import type { PluginContext } from "../../core/plugin/plugin.ts";
 import { apiContext, serveShared } from "./context.ts";
 import { readParameters } from "./query.ts";

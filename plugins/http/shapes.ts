@@ -3,23 +3,10 @@
  * empty field is left out, written as empty or written as null, as Consul does it. All functions
  * return compact JSON.
  */
+
+import type { Member } from "../../core/api/cluster.ts";
 import type { TxnResult } from "../../core/catalog/model/commands.ts";
 import type { CoordinateEntry } from "../../core/catalog/model/queries.ts";
-import type {
-  CheckServiceNode,
-  CheckRecord,
-  Indexed,
-  KvRecord,
-  NodeInfo,
-  NodeRecord,
-  ServiceFields,
-  ServiceRecord,
-} from "../../core/catalog/model/records.ts";
-import type { Coordinate } from "../../core/types/coordinate.ts";
-import type { Member } from "../../core/api/cluster.ts";
-import { unreachable } from "../../core/types/errors.ts";
-import { jsonArray, jsonBase64, jsonString, jsonStringMap, jsonListFieldParts } from "../../core/go/json-write.ts";
-import { jsonWriter } from "../../core/schema/write-json.ts";
 import { checkRecordShape, nodeRecordShape, sessionRecordShape } from "../../core/catalog/model/record-tables.ts";
 import {
   apiAgentServiceShape,
@@ -27,6 +14,20 @@ import {
   nodeInfoNodeShape,
   serviceNodeShape,
 } from "../../core/catalog/model/record-variants.ts";
+import type {
+  CheckRecord,
+  CheckServiceNode,
+  Indexed,
+  KvRecord,
+  NodeInfo,
+  NodeRecord,
+  ServiceFields,
+  ServiceRecord,
+} from "../../core/catalog/model/records.ts";
+import { jsonArray, jsonBase64, jsonListFieldParts, jsonString, jsonStringMap } from "../../core/go/json-write.ts";
+import { jsonWriter } from "../../core/schema/write-json.ts";
+import type { Coordinate } from "../../core/types/coordinate.ts";
+import { unreachable } from "../../core/types/errors.ts";
 
 /**
  * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.

@@ -3,21 +3,22 @@
  * between two changes get the same bytes. Only the index headers are checked for each reply,
  * because they also show how fresh the server is.
  */
-import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.ts";
+
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { AgentCacheResult } from "../../core/api/cache.ts";
-import type { BlockingOptions, Consistency, ReadMeta, CachedResult, SharedRead, StreamOptions } from "../../core/api/store.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../core/api/large-results.ts";
+import type { BlockingOptions, CachedResult, Consistency, ReadMeta, SharedRead, StreamOptions } from "../../core/api/store.ts";
+import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.ts";
+import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces, jsonObjectPieces } from "../../core/go/json-write.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
-import { largeReply } from "./large-reply.ts";
-import type { HttpReply, HttpRequest } from "./route.ts";
 import type { SharedBody } from "./gzip.ts";
+import { largeReply } from "./large-reply.ts";
 import type { SharedReply } from "./reply.ts";
 import type { RouteMetrics } from "./request-metrics.ts";
-import { type JsonListEncoding, jsonObjectPieces, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
+import type { HttpReply, HttpRequest } from "./route.ts";
 
 /** A complete reply. Its `bytes` include the compressed body. */
 export interface RenderedReply extends SharedBody, HeldResult {

@@ -10,22 +10,22 @@
  */
 import {
   type ConfigDefaultsContext,
-  createKeyPair,
-  type FileStore,
-  type JoinGrant,
-  type JoinCode,
-  type KeyPair,
-  deriveJoinCodeKeys,
-  parseCode,
   configError,
+  createKeyPair,
+  deriveJoinCodeKeys,
+  type FileStore,
+  type JoinCode,
+  type JoinGrant,
+  type KeyPair,
+  parseCode,
   rejectJoinCodeAsAddress,
   type Setting,
   type Settings,
 } from "../../core/agent/internal.ts";
 import { type Host, text, utf8 } from "../../core/plugin/mod.ts";
-import { isOwnAddress, chooseAddressPortsAndName } from "./placement.ts";
+import { chooseAddressPortsAndName, isOwnAddress } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
-import { type AclAndTlsNeeds, aclAndTlsNeedsOf, aclAndTlsConfigFromGrant } from "./security.ts";
+import { type AclAndTlsNeeds, aclAndTlsConfigFromGrant, aclAndTlsNeedsOf } from "./security.ts";
 
 interface EnrollOptions extends Pick<ConfigDefaultsContext, "settings" | "print"> {
   readonly runtime: EnrollRuntime;

@@ -4,8 +4,8 @@
  */
 import {
   defaultSettings,
-  isOnLoopback,
   type Issuer,
+  isOnLoopback,
   parseHttpUrl,
   parseUnmappedIp,
   type Settings,

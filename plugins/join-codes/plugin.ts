@@ -14,7 +14,7 @@ import {
   rpcMethods,
   validateJoinCodeLimits,
 } from "../../core/agent/internal.ts";
-import { AgentError, parseDuration, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
+import { AgentError, type Permission, type Plugin, type PluginContext, parseDuration } from "../../core/plugin/mod.ts";
 import {
   emptyReply,
   HttpError,

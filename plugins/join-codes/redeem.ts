@@ -1,18 +1,18 @@
 /** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 import {
   callOnce,
-  type JoinCodeRejectReason,
+  configError,
   describeIssuer,
-  type RedeemParameters,
   type EnrollmentRejectReason,
   firstByte,
-  type JoinGrant,
   isOnLoopback,
+  type JoinCodeRejectReason,
+  type JoinGrant,
   openResponse,
-  redeemPath,
+  type RedeemParameters,
   type RedeemRequest,
-  configError,
   RpcClient,
+  redeemPath,
   sealRequest,
 } from "../../core/agent/internal.ts";
 import {
@@ -21,8 +21,8 @@ import {
   isObject,
   type Json,
   type JsonObject,
-  messageOf,
   type Millis,
+  messageOf,
   oneLine,
   type Runtime,
   text,

@@ -3,7 +3,7 @@
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
-import { type JoinGrant, type Setting, type Settings, buildTlsAndAutoEncrypt, Values } from "../../core/agent/internal.ts";
+import { buildTlsAndAutoEncrypt, type JoinGrant, type Setting, type Settings, Values } from "../../core/agent/internal.ts";
 import type { Host } from "../../core/plugin/mod.ts";
 
 export interface AclAndTlsNeeds {

@@ -5,9 +5,9 @@ import {
   type JoinCodeLimits,
   type ListedJoinCode,
   permissionsTo,
-  readCall,
   type RedeemRequest,
   type RpcMethod,
+  readCall,
   writeCall,
 } from "../../core/agent/internal.ts";
 import type { JsonObject, Permission } from "../../core/plugin/mod.ts";

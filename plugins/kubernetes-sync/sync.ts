@@ -13,8 +13,8 @@ import { Informer, type InformerContext } from "./informer.ts";
 import { isShared, validateName } from "./names.ts";
 import { readService, readSlice, type Service, type Slice } from "./objects.ts";
 import { namespaceOf, ServiceQueue } from "./queue.ts";
-import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Diff, Instance, Writes } from "./rows.ts";
+import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Settings } from "./settings.ts";
 
 /** All Services are compared this often, because others change the catalog, too. */

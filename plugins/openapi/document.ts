@@ -1,26 +1,26 @@
 /** Joins the route table with the descriptions of the topics. */
 import type { JsonObject } from "../../core/plugin/mod.ts";
-import type { Method, Route } from "../http/internal.ts";
 import { proconsulVersion } from "../../core/version.ts";
+import type { Method, Route } from "../http/internal.ts";
 import { BodySchemas } from "./derived.ts";
 import {
-  type ResponseSpec,
-  mergeTraits,
   type Content,
   jsonMediaType,
+  mergeTraits,
   noAclRequiredNote,
   type Operation,
-  pretty,
   type OperationGroup,
+  pretty,
+  type ResponseSpec,
   textResponse,
 } from "./operation.ts";
-import { anything, registerComponent, components, pointerTo, string } from "./schema.ts";
+import { anything, components, pointerTo, registerComponent, string } from "./schema.ts";
 import { aclTopic, legacyAclTopic } from "./topics/acl.ts";
 import { agentTopic, diagnosticsTopic } from "./topics/agent.ts";
 import { catalogTopic, coordinateTopic, healthTopic } from "./topics/catalog.ts";
 import { certificateTopic, configEntryTopic, intentionTopic } from "./topics/connect.ts";
 import { eventTopic } from "./topics/events.ts";
-import { unsupportedFeaturesTopic, uiTopic } from "./topics/internal.ts";
+import { uiTopic, unsupportedFeaturesTopic } from "./topics/internal.ts";
 import { kvTopic, sessionTopic, txnTopic } from "./topics/kv.ts";
 import { checkTopic, repairTopic, serviceTopic } from "./topics/local.ts";
 import { operatorTopic } from "./topics/operator.ts";

@@ -3,13 +3,13 @@ import type { JsonObject } from "../../core/plugin/mod.ts";
 import type { Method } from "../http/internal.ts";
 import {
   boolean,
-  registerComponent,
   duration,
   type Field,
-  stringEnum,
   pointerTo,
+  registerComponent,
   type Schema,
   string,
+  stringEnum,
   strings,
   uint64,
 } from "./schema.ts";

@@ -1,10 +1,25 @@
 /** The records that the answers of several topics have. plugins/http/shapes.ts writes them. */
+
+import {
+  checkRecordShape,
+  healthDefinitionShape,
+  localityShape,
+  nodeRecordShape,
+  serviceAddressShape,
+  servicePortShape,
+  sessionRecordShape,
+  weightsShape,
+} from "../../core/catalog/model/record-tables.ts";
+import { catalogServiceShape } from "../../core/catalog/model/record-variants.ts";
+import { agentProxyShape, proxyShape } from "../../core/connect/proxy-shape.ts";
+import { millis, type Shape, type StructShape } from "../../core/schema/schema.ts";
+import { shapeVariant } from "../../core/schema/table.ts";
+import { schemaOfShape } from "./derived.ts";
 import {
   base64,
   boolean,
-  fieldsOfType,
   type Fields,
-  raftIndexFields,
+  fieldsOfType,
   int64,
   integer,
   list,
@@ -12,28 +27,14 @@ import {
   namedSchema,
   number,
   object,
-  stringEnum,
   orNull,
+  raftIndexFields,
   type Schema,
   string,
+  stringEnum,
   time,
   uint64,
 } from "./schema.ts";
-import {
-  serviceAddressShape,
-  checkRecordShape,
-  healthDefinitionShape,
-  localityShape,
-  nodeRecordShape,
-  servicePortShape,
-  sessionRecordShape,
-  weightsShape,
-} from "../../core/catalog/model/record-tables.ts";
-import { catalogServiceShape } from "../../core/catalog/model/record-variants.ts";
-import { millis, type Shape, type StructShape } from "../../core/schema/schema.ts";
-import { shapeVariant } from "../../core/schema/table.ts";
-import { agentProxyShape, proxyShape } from "../../core/connect/proxy-shape.ts";
-import { schemaOfShape } from "./derived.ts";
 
 /** Descriptions, by the names of fields. */
 type Notes = Readonly<Record<string, string>>;

@@ -5,15 +5,15 @@
  *   (needs no ACL)       (with the query's token, or else the caller's)
  */
 import {
-  type ExecuteResponse,
   type ExecuteRequest,
-  requirePreparedQuery,
+  type ExecuteResponse,
   failoverDatacenters,
   type Metrics,
   type PreparedQuery,
   type Random,
   type ReadOptions,
   type Rpc,
+  requirePreparedQuery,
   type ServerContext,
   type ServiceQuery,
   shuffle,
@@ -21,7 +21,7 @@ import {
   tokenForRemote,
 } from "../../core/agent/internal.ts";
 import { type Clock, inTurns, type Logger, messageOf } from "../../core/plugin/mod.ts";
-import { type QuerySource, type RemoteExecuteOptions, executeCall, executeRemoteCall, type ExecutionHandler } from "./wire.ts";
+import { type ExecutionHandler, executeCall, executeRemoteCall, type QuerySource, type RemoteExecuteOptions } from "./wire.ts";
 
 export interface ServerExecutorOptions {
   readonly config: QuerySource;

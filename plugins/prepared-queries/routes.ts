@@ -1,19 +1,22 @@
 /** /v1/query: prepared queries. execute-route.ts executes and explains them. */
 import {
   applyPreparedQuery,
-  requirePreparedQuery,
-  unsupportedQueryTargetFields,
   type PreparedQuery,
+  preparedQueryFromJson,
   preparedQueryLookup,
   preparedQueryToJson,
-  preparedQueryFromJson,
+  requirePreparedQuery,
+  unsupportedQueryTargetFields,
 } from "../../core/agent/internal.ts";
 import { AgentError } from "../../core/plugin/mod.ts";
 import {
   type ApiContext,
   bool,
+  buildRenderedReply,
+  checkAllowedMethod,
   type DecodedFields,
   emptyReply,
+  errorMetaHeaders,
   errorReply,
   type HttpReply,
   type HttpRequest,
@@ -23,19 +26,16 @@ import {
   jsonReply,
   logError,
   map,
-  checkAllowedMethod,
   parseWriteOptions,
+  type Route,
   readBody,
   readParameters,
-  buildRenderedReply,
-  type Route,
   safeInt,
   serveShared,
   slice,
   string,
   struct,
   uint64,
-  errorMetaHeaders,
 } from "../http/internal.ts";
 import { execute, explain, type PreparedQueryRouteContext, parseExecuteRequest } from "./execute-route.ts";
 

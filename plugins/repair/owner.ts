@@ -2,17 +2,17 @@
 import {
   aclActionOf,
   caseInsensitiveKey,
-  permissionForLocalCheck,
+  catalogSyncTokenOf,
   confirmDeregistration,
   goQuote,
-  truncateOutput,
-  permissionForLocalNode,
   httpRequestOf,
+  permissionForLocalCheck,
+  permissionForLocalNode,
+  permissionForLocalService,
   type Repair,
   type RepairResult,
   type Rpc,
-  permissionForLocalService,
-  catalogSyncTokenOf,
+  truncateOutput,
 } from "../../core/agent/internal.ts";
 import {
   type AgentApi,

@@ -1,7 +1,7 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
 import {
-  memberCallHandlers,
   httpRequestOf,
+  memberCallHandlers,
   parseUnmappedIp,
   type Repair,
   repairApi,
@@ -10,6 +10,7 @@ import {
 } from "../../core/agent/internal.ts";
 import { type AgentApi, inNetworks, type Plugin } from "../../core/plugin/mod.ts";
 import {
+  checkRunsJson,
   endpointBlockedReply,
   HttpError,
   type HttpReply,
@@ -18,10 +19,9 @@ import {
   isEndpointBlocked,
   isPretty,
   jsonReply,
-  parseWriteOptions,
   parseEnableParameter,
+  parseWriteOptions,
   refuseNamespace,
-  checkRunsJson,
 } from "../http/internal.ts";
 import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";

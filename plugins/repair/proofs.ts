@@ -7,11 +7,11 @@
  */
 import {
   type AclApi,
-  aclActionOf,
   type Authorizer,
+  aclActionOf,
   type Caller,
-  permissionDeniedError,
   type NodeId,
+  permissionDeniedError,
   type Repair,
 } from "../../core/agent/internal.ts";
 import { type AgentError, type Crypto, deepEqual, hasErrorCode, type Permission, uuid } from "../../core/plugin/mod.ts";

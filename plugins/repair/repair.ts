@@ -15,8 +15,8 @@
  *   wire.ts    the requests and replies
  */
 import {
-  callBytesMax,
   type CallOutcome,
+  callBytesMax,
   caseInsensitiveKey,
   decode,
   encode,

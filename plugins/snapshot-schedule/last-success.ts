@@ -11,11 +11,11 @@
 import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
 import {
   type Clock,
+  deepEqual,
   type EpochMillis,
   type Logger,
   type Millis,
   messageOf,
-  deepEqual,
   text,
   utf8,
 } from "../../core/plugin/mod.ts";

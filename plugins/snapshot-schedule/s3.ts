@@ -20,7 +20,7 @@ import {
   utf8,
 } from "../../core/plugin/mod.ts";
 import { describeError } from "./s3-errors.ts";
-import { throwInvalidSetting, type Settings } from "./settings.ts";
+import { type Settings, throwInvalidSetting } from "./settings.ts";
 
 type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
 

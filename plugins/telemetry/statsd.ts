@@ -2,16 +2,16 @@
 import {
   type Address,
   type Clock,
-  type Datagrams,
   type DatagramSocket,
+  type Datagrams,
   type Logger,
-  messageOf,
   type MetricListener,
   type Millis,
+  messageOf,
   parseSocketIp,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { LineBatch, statsdLine, dogStatsdLine } from "./lines.ts";
+import { dogStatsdLine, LineBatch, statsdLine } from "./lines.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;

@@ -1,17 +1,17 @@
 /** Sends metrics to statsite: the lines of statsd, over a TCP connection that is kept open. */
 import {
   type Address,
-  type Bytes,
   type ByteStream,
+  type Bytes,
   CancelSource,
   type Clock,
-  withTimeout,
   type Logger,
-  messageOf,
   type MetricListener,
   type Millis,
+  messageOf,
   pause,
   type Streams,
+  withTimeout,
 } from "../../core/plugin/mod.ts";
 import { LineBatch, statsdLine } from "./lines.ts";
 

@@ -12,8 +12,8 @@ export {
   failedMembers,
   type Member,
   memberStatus,
-  type Peer,
   memberVersionText,
+  type Peer,
 } from "./rules/cluster.ts";
 export { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics, memoryUse } from "./rules/metrics.ts";
 

@@ -11,11 +11,11 @@
  * need no compiler but esbuild, which builds the agent anyway.
  */
 import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { Host } from "../../core/ports/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { httpRoutes } from "../http/extension.ts";
-import type { Host } from "../../core/ports/host.ts";
-import { fileReply, type PageRoute, pageRoute, plainErrorReply } from "./replies.ts";
 import { consoleRoute } from "./extension.ts";
+import { fileReply, type PageRoute, pageRoute, plainErrorReply } from "./replies.ts";
 
 export const uiPlugin: Plugin = {
   name: "ui",

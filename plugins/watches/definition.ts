@@ -3,9 +3,9 @@
  * Error texts are those of Consul 1.8.7.
  */
 import { parseDuration } from "../../core/go/duration.ts";
-import type { Millis } from "../../core/types/ids.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { type RawParameters, formatGoValue, invalidWatchError, WatchParameters } from "./parameters.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { formatGoValue, invalidWatchError, type RawParameters, WatchParameters } from "./parameters.ts";
 import { type WatchQuery, watchQuery } from "./query.ts";
 
 export interface WatchDefinition {

@@ -9,7 +9,7 @@ import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { WatchHandler, HttpHandlerConfig } from "./definition.ts";
+import type { HttpHandlerConfig, WatchHandler } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 
 export interface HandlerDependencies {

@@ -17,8 +17,8 @@ import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type WatchDefinition, parseWatchDefinition } from "./definition.ts";
 import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/internal.ts";
+import { parseWatchDefinition, type WatchDefinition } from "./definition.ts";
 import { RunningWatch } from "./running-watch.ts";
 
 export const watchesPlugin: Plugin = {

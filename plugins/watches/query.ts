@@ -2,10 +2,10 @@
  * Turns the type and the parameters of a watch into a query of the HTTP API, as Consul 1.8's
  * package api/watch does.
  */
-import { parseStartPosition, parseChangeKinds } from "../../core/catalog/model/changes.ts";
+import { parseChangeKinds, parseStartPosition } from "../../core/catalog/model/changes.ts";
+import type { QueryParameters } from "../../core/go/url.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { type ExactJson, isObject } from "../../core/types/json.ts";
-import type { QueryParameters } from "../../core/go/url.ts";
 import { invalidWatchError, type WatchParameters } from "./parameters.ts";
 import { watchOutputConverters } from "./shapes.ts";
 

@@ -1,14 +1,15 @@
 /** One configured watch: queries the agent's own API and calls its handler, one call at a time. */
-import { CancelSource } from "../../core/time/cancel-source.ts";
-import { encodeQuery, escapeExactPath, type QueryParameters } from "../../core/go/url.ts";
+
 import { formatDuration } from "../../core/go/duration.ts";
+import { encodeQuery, escapeExactPath, type QueryParameters } from "../../core/go/url.ts";
 import type { Clock, Logger } from "../../core/ports/mod.ts";
+import { CancelSource } from "../../core/time/cancel-source.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import type { WatchDefinition } from "./definition.ts";
-import { watchUpdates, type WatchResponse } from "./watch.ts";
 import type { InProcessHttpApi } from "../http/internal.ts";
+import type { WatchDefinition } from "./definition.ts";
 import { type HandlerDependencies, runHandler } from "./handlers.ts";
+import { type WatchResponse, watchUpdates } from "./watch.ts";
 
 export interface RunningWatchOptions {
   readonly definition: WatchDefinition;

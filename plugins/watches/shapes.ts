@@ -3,22 +3,23 @@
  * encodes these again. As a result, fields have the order of those types, unknown fields are
  * dropped, and missing fields appear with their zero value. This file does the same.
  */
-import { type ExactJson, isZeroValue, isObject, type Json } from "../../core/types/json.ts";
+
+import { nodeRecordShape } from "../../core/catalog/model/record-tables.ts";
+import { apiAgentServiceShape, apiHealthCheckShape } from "../../core/catalog/model/record-variants.ts";
 import {
   anything,
+  emitEmpty,
   int,
   list,
   map,
   type Shape,
-  emitEmpty,
-  struct,
   type StructShape,
+  struct,
   text,
   zeroOf,
 } from "../../core/schema/schema.ts";
 import { mapFields, shapeVariant } from "../../core/schema/table.ts";
-import { nodeRecordShape } from "../../core/catalog/model/record-tables.ts";
-import { apiAgentServiceShape, apiHealthCheckShape } from "../../core/catalog/model/record-variants.ts";
+import { type ExactJson, isObject, isZeroValue, type Json } from "../../core/types/json.ts";
 
 const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), emitEmpty));
 

@@ -3,8 +3,8 @@ import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
-import { common } from "./options.mjs";
 import { filesBelow, root } from "../setup/process.mjs";
+import { common } from "./options.mjs";
 
 process.chdir(root);
 const outdir = resolve("dist.new");

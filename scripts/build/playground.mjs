@@ -4,8 +4,8 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { extname } from "node:path";
 import { build } from "esbuild";
-import { page, pageEntries } from "./page.mjs";
 import { licences } from "../packaging/licences.mjs";
+import { page, pageEntries } from "./page.mjs";
 
 const playground = "playground";
 const mediaTypes = { ".css": "text/css", ".svg": "image/svg+xml", ".ts": "text/javascript" };

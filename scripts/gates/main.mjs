@@ -1,9 +1,10 @@
 // The program behind scripts/check. Runs the named gates, or all. Prints one line for each, and the
 // findings of those that failed. The exit code is 1 if there are any.
-import { gates } from "./gates.mjs";
+
 import { installPackages } from "../setup/packages.mjs";
 import { root } from "../setup/process.mjs";
 import { runScript } from "../setup/runtimes.mjs";
+import { gates } from "./gates.mjs";
 
 await runScript("check", async () => {
   process.chdir(root);

@@ -2,12 +2,12 @@
 // types of its exports. Prints the path of the package.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { documentFiles } from "./documents.mjs";
-import { licences } from "./licences.mjs";
 import { installPackages } from "../setup/packages.mjs";
 import { root, run } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { runScript } from "../setup/runtimes.mjs";
+import { documentFiles } from "./documents.mjs";
+import { licences } from "./licences.mjs";
 
 const destination = resolve(process.argv[2] ?? ".");
 await runScript("package", () => installPackages({ dev: true }).then(() => prepareProgram("node")), "node");

@@ -6,9 +6,9 @@ import { parseArgs } from "node:util";
 import { verifySignature } from "../executables/code-signature.mjs";
 import { targets } from "../executables/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "../gates/version.mjs";
-import { executableLicences } from "./licences.mjs";
 import { root, run } from "../setup/process.mjs";
 import { runScript, runtimePath } from "../setup/runtimes.mjs";
+import { executableLicences } from "./licences.mjs";
 
 const work = join(root, `.build/release-${process.pid}`);
 const seconds = process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000);

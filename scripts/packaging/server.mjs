@@ -19,10 +19,10 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
-import { documentFiles } from "./documents.mjs";
 import { debianVersion } from "../gates/version.mjs";
-import { executableLicences } from "./licences.mjs";
 import { root, run } from "../setup/process.mjs";
+import { documentFiles } from "./documents.mjs";
+import { executableLicences } from "./licences.mjs";
 
 const serverFiles = join(root, "deploy/server");
 const work = join(root, `.build/server-${process.pid}`);

@@ -3,8 +3,8 @@
 import { parseArgs } from "node:util";
 import { installPackages } from "./packages.mjs";
 import { thisRuntime } from "./process.mjs";
-import { runScript } from "./runtimes.mjs";
 import { prepareProgram } from "./program.mjs";
+import { runScript } from "./runtimes.mjs";
 import { installTool } from "./tools.mjs";
 
 await runScript("consul", async () => {

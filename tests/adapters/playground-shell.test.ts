@@ -1,11 +1,12 @@
 /** The playground's shell against its cluster. tests/targets has the page around it. */
+
+import { createClock } from "../../adapters/node-api/clock.ts";
+import { webCrypto } from "../../adapters/web/crypto.ts";
+import { webHost } from "../../adapters/web/host.ts";
 import { type Cluster, startCluster } from "../../playground/cluster/cluster.ts";
 import { clientOver, loopbackFetch } from "../../playground/cluster/loopback.ts";
 import { Session } from "../../playground/page/session.ts";
 import { createFiles } from "../../playground/shell/files.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
-import { webCrypto } from "../../adapters/web/crypto.ts";
-import { webHost } from "../../adapters/web/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 

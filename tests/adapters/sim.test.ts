@@ -1,7 +1,7 @@
-import { World } from "../simulator/world.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
-import { assert, describe, it } from "../support/harness.ts";
 import { rejection } from "../contract/subject.ts";
+import { World } from "../simulator/world.ts";
+import { assert, describe, it } from "../support/harness.ts";
 
 /** Lets two hosts exchange datagrams for a while. Returns what each of them received, and when. */
 function chat(seed: number, faults: { loss: number; duplication: number }): Promise<string[]> {

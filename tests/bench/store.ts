@@ -23,10 +23,10 @@ import { Catalog } from "../../core/catalog/catalog.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { decodeZeroCopy, encode } from "../../core/codec/cbor.ts";
+import { noMetrics } from "../../core/ports/telemetry.ts";
 import { captureFsmSnapshot } from "../../core/raft/snapshot-transfer.ts";
 import { concat } from "../../core/types/bytes.ts";
 import { silent } from "../support/raft-driver.ts";
-import { noMetrics } from "../../core/ports/telemetry.ts";
 
 const keys = Number(process.argv[2] ?? 1_000_000);
 /** The goal: no wait is longer than this many milliseconds. */

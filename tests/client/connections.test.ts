@@ -10,12 +10,12 @@ import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { createClient, type FetchClientOptions } from "../../adapters/client/mesh/fetch.ts";
 import { platform } from "../../adapters/client/mesh/platform.ts";
+import { FakeAgent, range, recordEvents } from "../adapters/client/fake-agent.ts";
+import { replace } from "../adapters/client/scripted/virtual-time.ts";
+import { assert, type Cleanup, it, itExceptOn, itWithCleanup } from "../support/harness.ts";
 import { root, temporaryFolder } from "../support/system.ts";
 import { settle } from "../support/virtual-clock.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
-import { assert, type Cleanup, it, itWithCleanup, itExceptOn } from "../support/harness.ts";
-import { FakeAgent, range, recordEvents } from "../adapters/client/fake-agent.ts";
-import { replace } from "../adapters/client/scripted/virtual-time.ts";
 
 const pathOf = (name: string) => join(root, `tests/cases/tls/${name}.pem`);
 const pem = (name: string) => readFileSync(pathOf(name), "utf8");

@@ -1,9 +1,9 @@
 /** `proconsul/fetch` before our agent, on the `fetch`, the TLS and the servers of the runtime. */
 import { after, before } from "node:test";
 import { Hono } from "hono";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { HttpServer } from "../../adapters/client/mesh/fetch.ts";
 import { createCertificateRenewal } from "../../adapters/client/mesh/renewal.ts";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

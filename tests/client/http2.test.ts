@@ -1,18 +1,18 @@
 /** The client's connections, mostly of HTTP/2, before a server that sends given frames. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { Http1Connection } from "../../adapters/client/node-http/http1.ts";
-import { exchange } from "../../adapters/client/node-http/exchange.ts";
-import { openHttp2 } from "../../adapters/client/node-http/http2.ts";
-import { encodeRequest } from "../../adapters/client/node-http/request.ts";
 import type { Route } from "../../adapters/client/node-http/dial.ts";
+import { exchange } from "../../adapters/client/node-http/exchange.ts";
+import { Http1Connection } from "../../adapters/client/node-http/http1.ts";
+import { openHttp2 } from "../../adapters/client/node-http/http2.ts";
 import { Pool } from "../../adapters/client/node-http/pool.ts";
+import { encodeRequest } from "../../adapters/client/node-http/request.ts";
+import { range } from "../adapters/client/fake-agent.ts";
+import { replace } from "../adapters/client/scripted/virtual-time.ts";
+import { assert, type Cleanup, itWithCleanup } from "../support/harness.ts";
 import { type Frame, flag, frame, framesIn, frameType, preface, word } from "../support/http2-peer.ts";
 import { settle } from "../support/virtual-clock.ts";
 import { waitLimit } from "../support/wait-limit.ts";
-import { assert, type Cleanup, itWithCleanup } from "../support/harness.ts";
-import { range } from "../adapters/client/fake-agent.ts";
-import { replace } from "../adapters/client/scripted/virtual-time.ts";
 
 const head = (id: number, flags = 0) => frame(frameType.headers, flag.endHeaders | flags, id, Buffer.of(0x88));
 const data = (id: number, content: string, flags = 0) => frame(frameType.data, flags, id, Buffer.from(content));

@@ -3,10 +3,10 @@ import * as grpc from "@grpc/grpc-js";
 import type { Dispatcher } from "undici";
 import { registerGrpcResolver } from "../../adapters/client/integrations/grpc.ts";
 import { composeDispatcher } from "../../adapters/client/integrations/undici.ts";
-import { assert } from "../support/harness.ts";
 import { range, recordEvents } from "../adapters/client/fake-agent.ts";
 import { createSite } from "../adapters/client/scripted/site.ts";
 import { freeze, itInVirtualTime, sleep } from "../adapters/client/scripted/virtual-time.ts";
+import { assert } from "../support/harness.ts";
 
 type Handler = Record<keyof Dispatcher.DispatchHandler, (...given: unknown[]) => void>;
 

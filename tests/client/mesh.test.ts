@@ -4,17 +4,17 @@ import { createClient as createFetchClient } from "../../adapters/client/mesh/fe
 import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createTls } from "../../adapters/node-api/tls.ts";
-import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http-message.ts";
-import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
+import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
+import { connectOf } from "../support/connect.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
-import { connectOf } from "../support/connect.ts";
 
 describe("connect and serve", () => {
   let mesh: TestMesh;

@@ -3,8 +3,8 @@
  * leader.
  */
 import { after, before } from "node:test";
-import { assert, describe, it } from "../support/harness.ts";
 import { Group, readJson, type Server } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 interface Health {

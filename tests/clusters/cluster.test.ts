@@ -3,10 +3,10 @@
  * forget nothing that they have acknowledged.
  */
 import { after, before } from "node:test";
-import { waitForResponse, Group, portsFor, read, readJson, type Server, until, write } from "../support/group.ts";
+import { Group, portsFor, read, readJson, type Server, until, waitForResponse, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { type Ports, type Response, type RunningAgent, request } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const nobody = "00000000-0000-0000-0000-000000000000";
 

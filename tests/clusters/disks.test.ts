@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { FullDisk } from "../support/full-disk.ts";
-import { waitForResponse, Group, type Server } from "../support/group.ts";
+import { Group, type Server, waitForResponse } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Load, seededRandom } from "../support/load.ts";
 import { consulPath, RunningAgent, request, run } from "../support/program.ts";

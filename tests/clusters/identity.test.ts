@@ -2,9 +2,9 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Group, portsFor, read, type Server, until, write } from "../support/group.ts";
-import { withWaitLimit } from "../support/wait-limit.ts";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
 import type { Ports } from "../support/program.ts";
+import { withWaitLimit } from "../support/wait-limit.ts";
 
 interface Configuration {
   readonly Servers: readonly { readonly Address: string; readonly Voter: boolean }[];

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { digTimeouts, needsDig, request, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { digTimeouts, needsDig, RunningAgent, request, run, temporaryFolder } from "../support/program.ts";
 import { root } from "../support/system.ts";
 
 describe("a server and a client on ::1", () => {

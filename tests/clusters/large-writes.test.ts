@@ -5,10 +5,10 @@
 import { createHash, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { assert, describe, it } from "../support/harness.ts";
 import { portsFor, read } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { type Ports, RunningAgent, request, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { type Ports, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
 const mebibyte = 1024 * 1024;

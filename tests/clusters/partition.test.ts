@@ -5,13 +5,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { assert, describe, it } from "../support/harness.ts";
 import { read } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
 import { Network } from "../support/network.ts";
-import { waitFor } from "../support/wait-limit.ts";
-import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { until } from "../support/until.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
+import { needsDig, type Response, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 enterOwnNetwork();
 

@@ -5,9 +5,9 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
+import { portsFor, read, until, waitForResponse, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitForResponse, portsFor, read, until, write } from "../support/group.ts";
-import { type Ports, RunningAgent, run, consulPath, temporaryFolder } from "../support/program.ts";
+import { consulPath, type Ports, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
 const hcl = 'performance { raft_multiplier = 1 } autopilot { server_stabilization_time = "1s" }';

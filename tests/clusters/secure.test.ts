@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { needsDig, type RunningAgent, temporaryFolder } from "../support/program.ts";
 import { secureCluster } from "../support/secure-cluster.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 describe("a cluster from `consul tls init`", () => {
   it(

@@ -2,9 +2,10 @@
  * Snapshots of a group of three. Any server can save and restore one, and it takes effect on all
  * servers, even on one that was away.
  */
-import { after, before } from "node:test";
+
 import { join } from "node:path";
-import { waitForResponse, Group, readJson, type Server, until, write } from "../support/group.ts";
+import { after, before } from "node:test";
+import { Group, readJson, type Server, until, waitForResponse, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 describe("consul snapshot with three servers", () => {

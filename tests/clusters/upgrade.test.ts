@@ -8,8 +8,8 @@ import { after, before } from "node:test";
 import { Group, type Server } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const skip = missingOldRelease();
 const oldConsul = skip ? "" : buildOldRelease();

@@ -1,4 +1,3 @@
-import { fc } from "../support/property.ts";
 import {
   cancelledResponse,
   type DirectRequest,
@@ -11,6 +10,7 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { unlessCancelled } from "../../core/types/cancel.ts";
 import { assert, describe } from "../support/harness.ts";
+import { fc } from "../support/property.ts";
 import { tlsOptions } from "./certificates.ts";
 import { requests } from "./requests.ts";
 import { readAll } from "./streams.ts";

@@ -2,11 +2,12 @@
  * The commands of examples/README.md. tests/examples runs the examples that are only modules, and
  * tests/targets/edge the Worker.
  */
+
+import { spawn } from "node:child_process";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { freePorts, missingProgram, root, run, runtimeProgram } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { spawn } from "node:child_process";
 
 const page = new Page("examples/README.md");
 

@@ -9,8 +9,8 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf, Page } from "../support/listings.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { bundleWorker, deploy } from "../targets/edge/deployment.ts";
 
 const readme = new Page("README.md");

@@ -6,8 +6,8 @@ import { anonymousToken } from "../../core/acl/acl.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { typeHere } from "../support/type-here.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 async function send(agent: AgentHandle, token: string, request: string, body?: object) {
   const [method = "", path = ""] = request.split(" ");

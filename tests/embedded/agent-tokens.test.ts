@@ -3,15 +3,15 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { type EnrollRuntime, redeem } from "../../plugins/join-codes/redeem.ts";
-import { createKeyPair, type KeyPair } from "../../core/acl/join-code-exchange.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
+import { createKeyPair, type KeyPair } from "../../core/acl/join-code-exchange.ts";
+import { type EnrollRuntime, redeem } from "../../plugins/join-codes/redeem.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { tlsFiles } from "../support/tls-files.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const authority = await testAuthority();

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { connectTo, GrpcClient, request, subscribePath, viewOf } from "../support/grpc.ts";
-import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
+import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";
 import { word } from "../support/http2-peer.ts";
 import { recordedClient, recordedServer } from "../support/recordings.ts";
 import { waitFor } from "../support/wait-limit.ts";

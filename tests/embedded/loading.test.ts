@@ -2,9 +2,9 @@
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { guardPlugin, createErrorReporter } from "../../adapters/compose/loading/guard.ts";
-import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
 import { loadAutoJoinProviders } from "../../adapters/compose/command-plugins.ts";
+import { createErrorReporter, guardPlugin } from "../../adapters/compose/loading/guard.ts";
+import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";

@@ -1,11 +1,12 @@
 /** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
-import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
-import { waitFor } from "../support/wait-limit.ts";
+
 import { after, before } from "node:test";
+import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { registration, serviceFields } from "../support/registration.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 type Cluster = Awaited<ReturnType<typeof createCluster>>;
 type Agent = Cluster["servers"][number];

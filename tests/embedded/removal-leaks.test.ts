@@ -8,7 +8,9 @@ import { createRuntime } from "../support/this-runtime.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 
 const rounds = 100_000;
-/** Less than an entry of a map with its key, and in sum far more than the code compiled meanwhile. */
+/**
+ * Less than an entry of a map with its key, and in sum far more than the code compiled meanwhile.
+ */
 const bytesPerRoundMax = 20;
 
 function assertNoLeak(addAndRemove: (round: number) => void): void {

@@ -1,17 +1,17 @@
 /** Repairs with ACLs: the caller's token reaches servers, and never the owner of the service. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import type { RepairDispatcher } from "../../plugins/repair/repair.ts";
 import { decode, encode } from "../../core/codec/msgpack.ts";
-import { decodeReply, encodeForwardedRepair } from "../../plugins/repair/wire.ts";
+import { repairApi } from "../../core/plugin/plugin.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Bytes, text } from "../../core/types/bytes.ts";
 import type { JsonObject } from "../../core/types/json.ts";
+import type { RepairDispatcher } from "../../plugins/repair/repair.ts";
+import { decodeReply, encodeForwardedRepair } from "../../plugins/repair/wire.ts";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { repairApi } from "../../core/plugin/plugin.ts";
 
 const agents: AgentHandle[] = [];
 /** The requests that have reached the gossip port of the owner. */

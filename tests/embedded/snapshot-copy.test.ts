@@ -5,8 +5,8 @@ import { createRuntime } from "../../adapters/node/runtime.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { VirtualClock } from "../support/virtual-clock.ts";
 import { root } from "../support/system.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
 
 const ofConsul = new Uint8Array(readFileSync(join(root, "tests/vectors/consul-snapshot-full.snap")));
 const put = (agent: AgentHandle, path: string, body: BodyInit) => agent.fetch(path, { method: "PUT", body });

@@ -1,7 +1,8 @@
 /** Each checker is a pure function of a history. */
-import { type KeyInput, keyModel, type KeyOutput } from "../simulator/checkers/history.ts";
-import { linearizable, type Model, type Operation } from "../simulator/checkers/linearizable.ts";
+
 import type { Millis } from "../../core/types/ids.ts";
+import { type KeyInput, type KeyOutput, keyModel } from "../simulator/checkers/history.ts";
+import { linearizable, type Model, type Operation } from "../simulator/checkers/linearizable.ts";
 import { groupBy, type History, type Lock, lockDelay, type Op, type Result, select, show } from "./history.ts";
 import { lockLiveness, watchLiveness, writeLiveness } from "./liveness.ts";
 

@@ -3,10 +3,10 @@
  * correct cluster cannot do, and where Proconsul promises more.
  */
 import { it } from "../support/harness.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { findPeer } from "../support/peer.ts";
 import { longFaults } from "./history.ts";
 import { describeHistory } from "./suite.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

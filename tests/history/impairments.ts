@@ -3,7 +3,7 @@
  * liveness.ts tells when an answer was due.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBetween } from "../../core/ports/random.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { json, send } from "./client.ts";
 import type { Cluster, Node } from "./cluster.ts";

@@ -8,7 +8,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
+import { type Random, randomBetween, shuffle } from "../../core/ports/random.ts";
 import { unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { Client, nothing, send } from "./client.ts";

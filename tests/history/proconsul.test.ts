@@ -1,8 +1,9 @@
 /** The history test, with the agents on Node, Bun and Deno. Proconsul must pass every check. */
+
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
 import { longFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

@@ -1,9 +1,9 @@
 /** The history test during a rolling upgrade from the old release. Every check must pass. */
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
 import { watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

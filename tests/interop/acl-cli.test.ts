@@ -3,9 +3,9 @@ import { generateKeyPairSync } from "node:crypto";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, run } from "../support/program.ts";
 import { typeHere } from "../support/type-here.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";

@@ -5,9 +5,9 @@ import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { testIssuer, variable } from "../support/jwt.ts";
-import { selectorCases, selectorClaims, selectorMappings } from "../support/selectors.ts";
 import { findPeer } from "../support/peer.ts";
 import { RunningAgent } from "../support/program.ts";
+import { selectorCases, selectorClaims, selectorMappings } from "../support/selectors.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;

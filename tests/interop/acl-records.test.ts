@@ -3,8 +3,8 @@ import { after } from "node:test";
 import { type Fetch, managementSecret } from "../support/acl.ts";
 import { type AclJson, aclApi, checkEveryRecord, trustedLogin } from "../support/acl-api.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { compareAgents } from "./differential/compare-agents.ts";
 import { eventually, findPeer } from "./peers.ts";
 

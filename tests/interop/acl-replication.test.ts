@@ -2,10 +2,10 @@
 import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, temporaryFolder } from "../support/program.ts";
-import { waitForStatus, startFederated } from "./federated.ts";
+import { waitFor } from "../support/wait-limit.ts";
+import { startFederated, waitForStatus } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";

@@ -1,10 +1,10 @@
 /** The same rules, whole and damaged, go to our parser and to the real Consul. */
 import { after, before } from "node:test";
-import { authorizationRequestOf } from "../../plugins/acl/authorization.ts";
 import { normalizeResourceName, type Permission } from "../../core/acl/authorizer.ts";
 import { parseRules } from "../../core/acl/rules.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
+import { authorizationRequestOf } from "../../plugins/acl/authorization.ts";
 import { callerWith, grantsWith } from "../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../support/acl-rules.ts";
 import { assert, describe, it } from "../support/harness.ts";

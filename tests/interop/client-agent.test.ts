@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { waitFor } from "../support/wait-limit.ts";
-import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { needsDig, type Response, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");

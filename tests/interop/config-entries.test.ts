@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { sampleEntries } from "../support/config-entries.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, type RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { meshAsOf18 } from "./differential/later-mesh.ts";
-import { waitForStatus, startFederated } from "./federated.ts";
+import { startFederated, waitForStatus } from "./federated.ts";
 
 const peer = findPeer("consul");
 const real = "path" in peer ? peer.path : "";

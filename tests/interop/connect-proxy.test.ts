@@ -1,9 +1,9 @@
 /** Our proxy, `connect` and `serve` in one chain with Consul's proxy, under either agent. */
-import { createClient, connect, serve } from "../../adapters/client/mesh/mesh.ts";
+import { connect, createClient, serve } from "../../adapters/client/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { consulPath, freePorts, RunningAgent } from "../support/program.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 
 const found = findPeer("consul");

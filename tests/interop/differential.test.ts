@@ -13,11 +13,11 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { as18 } from "../support/since-1.8.ts";
-import { ResponseDiff, maskPorts } from "./differential/response-diff.ts";
+import { waitFor } from "../support/wait-limit.ts";
+import { maskPorts, ResponseDiff } from "./differential/response-diff.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
 

@@ -4,9 +4,9 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { assert, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;

@@ -1,7 +1,7 @@
 /** Agents of either make in datacenters with ACLs, of which dc1 is the primary one. */
 import { managementSecret } from "../support/acl.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const hcl = `primary_datacenter = "dc1" ports { grpc = -1 } connect { enabled = false } disable_update_check = true
   acl { enabled = true default_policy = "deny" enable_token_replication = true

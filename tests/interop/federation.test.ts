@@ -7,11 +7,11 @@ import { after, before } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { waitFor, waitLimit } from "../support/wait-limit.ts";
-import { needsDig, type Response, run, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { until } from "../support/until.ts";
-import { eventually, findPeer } from "./peers.ts";
+import { needsDig, type Response, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { withoutChangesSince18 } from "../support/since-1.8.ts";
+import { until } from "../support/until.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
+import { eventually, findPeer } from "./peers.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownPortRange();

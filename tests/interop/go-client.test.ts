@@ -8,10 +8,10 @@
 import { execFileSync } from "node:child_process";
 import { delimiter, dirname, join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { findGoTests, findPeer } from "../support/peer.ts";
 import { consulPath, type Finished, missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { missingNamespaces } from "../support/throwaway-system.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 
 /** Go's helper always waits two seconds for an agent. Other tests fill that time. */
 const concurrency = 6;

@@ -16,7 +16,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { meshResponseAsOf18, meshSteps } from "./differential/later-mesh.ts";
-import { ResponseDiff, type Party } from "./differential/response-diff.ts";
+import { type Party, ResponseDiff } from "./differential/response-diff.ts";
 import { Side, secondSync } from "./differential/side.ts";
 import { readSteps, type Step } from "./differential/steps.ts";
 

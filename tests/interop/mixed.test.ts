@@ -5,9 +5,9 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
-import { consulPath, needsDig, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, needsDig, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");

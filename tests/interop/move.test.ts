@@ -7,9 +7,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { needsDig, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { withoutChangesSince18 } from "../support/since-1.8.ts";
 import { until } from "../support/until.ts";
 import { findPeer } from "./peers.ts";
 

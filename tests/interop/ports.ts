@@ -1,7 +1,6 @@
 /** The ports that a pool and an RPC server need, over the platform's sockets. */
 import assert from "node:assert/strict";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
@@ -9,9 +8,10 @@ import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.t
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
+import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../core/serf/pool.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { freePort } from "./peers.ts";
-import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../core/serf/pool.ts";
 
 /** Keeps all log lines, for the message of a test that fails. */
 function keepingLogger(lines: string[]): Logger {

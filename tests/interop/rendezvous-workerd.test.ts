@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { rendezvousSuite, type Subject, suiteOptions } from "../plugins/auto-join/rendezvous-suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, root, run } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { startWorkerd, workerFolder } from "../support/workerd.ts";
 
 /** Takes the time and the client from headers, and shows its inside. */

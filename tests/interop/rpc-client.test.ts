@@ -2,25 +2,25 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AntiEntropy } from "../../core/agent/local/anti-entropy.ts";
 import { ClientCluster } from "../../core/agent/client/cluster.ts";
 import { ClientRpcStack } from "../../core/agent/client/servers.ts";
+import { AntiEntropy } from "../../core/agent/local/anti-entropy.ts";
 import { LocalState } from "../../core/agent/local/local.ts";
+import { Members } from "../../core/agent/members/members.ts";
+import { createGossipPool } from "../../core/agent/members/pool.ts";
 import type { Command, TxnOp } from "../../core/catalog/model/commands.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { datacentersCall } from "../../core/endpoints/catalog.ts";
+import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
 import type { Runtime, Storage } from "../../core/ports/mod.ts";
-import { Members } from "../../core/agent/members/members.ts";
-import { FakeHost } from "../support/fake-host.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { testConfig } from "../core/endpoints/rpc-pair.ts";
+import { FakeHost } from "../support/fake-host.ts";
+import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { freePorts } from "../support/free-ports.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
 import { realPorts } from "./ports.ts";
-import { createGossipPool } from "../../core/agent/members/pool.ts";
-import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
-import { datacentersCall } from "../../core/endpoints/catalog.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownPortRange();

@@ -7,18 +7,18 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { rpcEndpoints } from "../../core/endpoints/endpoints.ts";
+import { disabledAclApi } from "../../core/api/acl.ts";
 import type { Member } from "../../core/api/cluster.ts";
+import { rpcEndpoints } from "../../core/endpoints/endpoints.ts";
 import { createRpcServer } from "../../core/rpc/server.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { catalogOnly, catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { checkFields, registration } from "../support/registration.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, freePort, type Peer, startPeer } from "./peers.ts";
 import { ownPool, realPorts } from "./ports.ts";
-import { disabledAclApi } from "../../core/api/acl.ts";
 
 /** A loopback network that belongs to this process. */
 const { network } = await ownPortRange();

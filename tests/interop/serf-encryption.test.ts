@@ -13,12 +13,12 @@ import { openPacket, packPacket } from "../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../core/swim/streams.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import { type Bytes, concat, fromBase64, toBase64 } from "../../core/types/bytes.ts";
-import { finish } from "../../core/types/steps.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import { finish } from "../../core/types/steps.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, freePort, type Peer, runPeer, startPeer } from "./peers.ts";
 import { ownPool, statusOf } from "./ports.ts";
 

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 import { findPeer, freePort } from "./peers.ts";
 

@@ -7,9 +7,9 @@ import { chmodSync, existsSync, readFileSync, watch, writeFileSync } from "node:
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { as18, withoutChangesSince18 } from "../support/since-1.8.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { as18, withoutChangesSince18 } from "../support/since-1.8.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;

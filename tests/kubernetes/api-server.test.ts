@@ -3,14 +3,14 @@ import { after, before } from "node:test";
 import { kubernetesClient } from "../../plugins/auto-join/cloud/kubernetes.ts";
 import { kubernetesLogins } from "../plugins/acl/kubernetes-logins.ts";
 import { allServers, discover, runtime } from "../plugins/auto-join/cloud/cloud.ts";
-import { consulPods, kubeconfig, pem, pods, podSelections, serviceAccountFiles } from "../plugins/auto-join/cloud/k8s.ts";
+import { consulPods, kubeconfig, pem, podSelections, pods, serviceAccountFiles } from "../plugins/auto-join/cloud/k8s.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { variable } from "../support/jwt.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { RunningAgent } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { createAccount } from "./accounts.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

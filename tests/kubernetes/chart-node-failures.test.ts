@@ -4,10 +4,10 @@
  */
 import assert from "node:assert/strict";
 import { after, before, describe, it, type TestContext } from "node:test";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { Counter } from "./counter.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

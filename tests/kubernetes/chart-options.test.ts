@@ -7,12 +7,12 @@ import { spawn } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { Page } from "../support/listings.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { findPeer } from "../support/peer.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { gatewayAddress } from "./pods/network.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

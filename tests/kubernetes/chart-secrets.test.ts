@@ -4,11 +4,11 @@ import { execFileSync } from "node:child_process";
 import { after, before, describe, it } from "node:test";
 import { Page } from "../support/listings.ts";
 import { missingOldRelease } from "../support/old-release.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { root, temporaryFolder } from "../support/system.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { chartPath, Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

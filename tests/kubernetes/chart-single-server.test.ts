@@ -1,8 +1,8 @@
 /** A release of the Helm chart that begins with one server. */
 import { it } from "node:test";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

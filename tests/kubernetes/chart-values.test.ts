@@ -1,9 +1,9 @@
 /** The chart's upgrades and permissions, with Helm and the API server. No Pod runs. */
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
 import { chartPath } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { Page } from "../support/listings.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { Counter } from "./counter.ts";
 import { Cluster, missingForPods, type PodEvent } from "./pods/pods.ts";
 import { Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

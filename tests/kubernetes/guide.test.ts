@@ -9,13 +9,13 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { AwsClient } from "aws4fetch";
 import { testAuthority } from "../support/certificates.ts";
 import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { findMinio, findPromtool } from "../support/peer.ts";
 import { root, run, temporaryFolder } from "../support/system.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { gatewayAddress } from "./pods/network.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { Release } from "./release.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { before, describe, it, type TestContext } from "node:test";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { RunningAgent } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { buildImage, type Image, missingForImage, podman, podmanOptions } from "./image.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

@@ -12,12 +12,12 @@ import { kubeconfig } from "../plugins/auto-join/cloud/k8s.ts";
 import { endpoint, service, slice } from "../plugins/kubernetes-sync/objects.ts";
 import { Group } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { enterOwnNetwork, hasOwnNetwork } from "../support/own-network.ts";
 import { RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { createAccount } from "./accounts.ts";
 import { ControlPlane, missingControlPlane } from "./control-plane.ts";
-import { hasOwnNetwork, enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

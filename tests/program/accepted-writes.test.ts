@@ -13,8 +13,8 @@ import { RpcClient } from "../../core/rpc/client.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 
 const runtime = createRuntime({});
 const headers = { "X-Consul-Token": managementSecret };

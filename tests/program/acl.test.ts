@@ -7,9 +7,9 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { typeHere } from "../support/type-here.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const folder = temporaryFolder();
 const management = randomUUID();

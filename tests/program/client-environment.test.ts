@@ -9,7 +9,7 @@ import { after, before } from "node:test";
 import type { TLSSocket } from "node:tls";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 type Case = readonly [variables: Record<string, string>, expected: RegExp, options?: object];
 

@@ -6,8 +6,8 @@ import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { eventually, type Peer, startPeer } from "../interop/peers.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, listen, startMesh, type TestMesh } from "../support/mesh.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { consulPath, freePorts, run } from "../support/program.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 
 const [dbPublic, webPublic, toDb, toVault, added] = (await freePorts(5)) as [number, number, number, number, number];
 

@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { dataFormatFile } from "../../adapters/shared/data-format.ts";
 import { dataFormat } from "../../core/version.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

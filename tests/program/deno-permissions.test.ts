@@ -5,7 +5,7 @@ import { after } from "node:test";
 import { pathToFileURL } from "node:url";
 import { assert, describe, it } from "../support/harness.ts";
 import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
-import { type Finished, RunningAgent, root, run, temporaryFolder, runtimeProgram } from "../support/program.ts";
+import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const deno = runtimeProgram("deno");
 

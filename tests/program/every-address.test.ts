@@ -5,7 +5,7 @@
 import { networkInterfaces } from "node:os";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { digTimeouts, needsDig, run, RunningAgent } from "../support/program.ts";
+import { digTimeouts, needsDig, RunningAgent, run } from "../support/program.ts";
 
 describe("an agent with -client=0.0.0.0", needsDig, () => {
   let agent: RunningAgent;

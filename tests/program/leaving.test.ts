@@ -5,8 +5,8 @@
 import { connect, type Socket } from "node:net";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /**
  * Less than `limits.http_max_conns_per_client`, which is 200. A connection that stays open by

@@ -3,8 +3,8 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, freePorts, RunningAgent, request, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { consulPath, freePorts, request, RunningAgent, temporaryFolder } from "../support/program.ts";
 
 describe("the log of an agent", () => {
   it("log timestamps are local time with the UTC offset on stdout, in log files and in /v1/agent/monitor", async () => {

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { assert, it } from "../support/harness.ts";
 import { Network } from "../support/network.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

@@ -2,8 +2,8 @@
 import { hostname } from "node:os";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 interface Shown {
   readonly Name: string;

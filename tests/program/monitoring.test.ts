@@ -8,7 +8,7 @@ import { createAgent } from "../support/embedded.ts";
 import { Group } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findPromtool } from "../support/peer.ts";
-import { root, RunningAgent, run, temporaryFolder } from "../support/program.ts";
+import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { tlsFiles } from "../support/tls-files.ts";
 import { waitFor } from "../support/wait-limit.ts";
 

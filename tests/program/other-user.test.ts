@@ -3,7 +3,7 @@ import { chmodSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, freePorts, missingProgram, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, freePorts, missingProgram, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 const needs = {
   skip:

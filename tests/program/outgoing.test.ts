@@ -9,7 +9,7 @@ import { type AddressInfo, connect, type Server } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
 interface Check {

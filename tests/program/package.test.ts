@@ -10,11 +10,11 @@ import { after, before } from "node:test";
 import { build } from "esbuild";
 import { eventually, startPeer } from "../interop/peers.ts";
 import { createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { startMesh } from "../support/mesh.ts";
-import { assert, describe, it } from "../support/harness.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
-import { type Finished, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 type Words = readonly [string, ...string[]];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page, stepsOf } from "../support/listings.ts";
-import { consulPath, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { consulPath, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 const binary = runtimeProgram(runtime);

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
-import { waitFor } from "../support/wait-limit.ts";
-import { ownPortRange } from "../support/port-range.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
+import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** Programs in Go ignore these signals. The runtimes end at most of them. */
 const ignored = ["SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR", "SIGPIPE", "SIGWINCH", "SIGCHLD", "SIGURG"];

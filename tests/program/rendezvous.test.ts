@@ -5,10 +5,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
-import { consulPath, freePorts, request, root, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, freePorts, RunningAgent, request, root, run, temporaryFolder } from "../support/program.ts";
 import { startRendezvous } from "../support/rendezvous-host.ts";
 import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const pem = (name: string): string => join(root, `tests/cases/tls/${name}.pem`);
 

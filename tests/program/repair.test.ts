@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { Group, until } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 describe("repairs from the command line", () => {
   const folder = temporaryFolder();

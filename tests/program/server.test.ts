@@ -2,11 +2,12 @@
  * A single server with a data directory. It keeps all acknowledged data, however it is stopped.
  * Also tests how signals stop it.
  */
+
+import { symlinkSync } from "node:fs";
+import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { join } from "node:path";
-import { symlinkSync } from "node:fs";
 
 const serverArgs = (folder: string): string[] => ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=s1", `-data-dir=${folder}`];
 

@@ -7,9 +7,9 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const descriptorsMax = 300;
 const clientHosts = ["127.0.41.1", "127.0.41.2", "127.0.41.3", "127.0.41.4"];

@@ -7,9 +7,9 @@ import { after, before } from "node:test";
 import tls from "node:tls";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { freePorts, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const folder = temporaryFolder();
 const authority = await testAuthority();

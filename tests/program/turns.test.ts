@@ -8,8 +8,8 @@
 import { Resolver } from "node:dns/promises";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
 import { RunningAgent } from "../support/program.ts";
+import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
 
 const turnMax = 50;
 /** A turn that is too long must be so each time: garbage collection may hit any of them. */

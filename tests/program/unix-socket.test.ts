@@ -2,7 +2,7 @@
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, freePorts, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulPath, freePorts, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("an agent at a Unix socket", () => {
   it("unix_sockets sets the owner, group and mode of the HTTP socket, and rejects an unknown user", async () => {

@@ -1,6 +1,6 @@
 /** Config entries, discovery chains and intentions are answered as Consul 1.21 answered them. */
 import { describe, it } from "../support/harness.ts";
-import { httpRecording, recordedClient, recordedServer, Replay, rpcRecording } from "../support/recordings.ts";
+import { httpRecording, Replay, recordedClient, recordedServer, rpcRecording } from "../support/recordings.ts";
 
 const omitted = "the kind is left out";
 const omittedKinds = ["exported-services", "*-certificate", "api-gateway", "*-route"];

@@ -1,12 +1,12 @@
 /** Real agents get from our servers what they need for Envoy, and for a secondary datacenter. */
 import { Buffer } from "node:buffer";
-import { decode, decodeAll, encode } from "../../core/codec/msgpack.ts";
-import { Fields } from "../../core/codec/fields.ts";
-import { configEntries } from "../../core/endpoints/config-entry.ts";
-import { Unpacker } from "../../core/rpc/packed.ts";
-import type { Address } from "../../core/ports/net.ts";
-import { finish } from "../../core/types/steps.ts";
 import type { Query, QueryOf } from "../../core/catalog/model/queries.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { decode, decodeAll, encode } from "../../core/codec/msgpack.ts";
+import { configEntries } from "../../core/endpoints/config-entry.ts";
+import type { Address } from "../../core/ports/net.ts";
+import { Unpacker } from "../../core/rpc/packed.ts";
+import { finish } from "../../core/types/steps.ts";
 import { configEntryLeaderRoutine, intentionReplicationRoutine } from "../../plugins/connect/config-entries.ts";
 import { Fixture } from "../core/agent/acl/fixture.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -14,14 +14,14 @@ import {
   type Exchange,
   httpRecording,
   type RecordedCall,
+  Replay,
   recordedClient,
   recordedServer,
   registerRecordedClient,
-  Replay,
   rpcRecording,
 } from "../support/recordings.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { settle } from "../support/virtual-clock.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const ofMesh = /^(?:ConfigEntry|Intention|DiscoveryChain)\.|^Internal\.\w+Upstreams/;
 

@@ -1,8 +1,8 @@
 /** Snapshots of Consul 1.21 and 1.8.7 restore, and then give the answers that Consul 1.21 gave. */
 import { readFileSync } from "node:fs";
+import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Exchange, httpRecording, Replay, recordingPath } from "../support/recordings.ts";
-import { createAgent } from "../support/embedded.ts";
 
 const headers = { "X-Consul-Token": "root" };
 

@@ -3,10 +3,10 @@
  */
 import { execFileSync } from "node:child_process";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 import { name } from "../support/this-runtime.ts";

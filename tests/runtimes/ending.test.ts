@@ -6,8 +6,8 @@ import { runAgent } from "../../adapters/compose/run-agent.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import { assert, describe, it } from "../support/harness.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
 
 type EndSignal = "SIGINT" | "SIGTERM";
 

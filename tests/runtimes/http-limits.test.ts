@@ -1,11 +1,10 @@
 /** The limits of the HTTP server. The test controls the clock. */
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import {
   createHttpServer,
-  readHeaderTimeout,
   idleTimeout,
+  readHeaderTimeout,
   readRequestTimeout,
   timeoutSweepInterval,
   writeTimeout,
@@ -16,11 +15,12 @@ import { createTls } from "../../adapters/node-api/tls.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { frame, frameType, Http2Peer, requestFrame } from "../support/http2-peer.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** A clock that fires everything that is due, in order. */
 class HandClock {

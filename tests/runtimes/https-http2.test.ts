@@ -7,7 +7,7 @@ import { emptyBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { readAll } from "../contract/streams.ts";
 import { ample, deferred, pattern } from "../contract/subject.ts";
-import { assert, describe, itWithCleanup as it, type Cleanup } from "../support/harness.ts";
+import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";
 import { flag, frame, frameType, Http2Peer, requestFrame, word } from "../support/http2-peer.ts";
 import { createRuntime } from "../support/this-runtime.ts";
 import { waitFor } from "../support/wait-limit.ts";

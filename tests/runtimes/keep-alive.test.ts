@@ -4,14 +4,14 @@
  */
 import { readFileSync } from "node:fs";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
+import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { assert, describe, itExceptOn } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { silent } from "../support/raft-driver.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** In /proc/net/tcp, for a connection that is only kept alive. */
 const keepAliveTimer = "02";

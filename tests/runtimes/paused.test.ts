@@ -1,7 +1,7 @@
 /** The ports do not take a pause of this process for the silence of a peer. */
 import { createServer, type Server, Socket } from "node:net";
-import { selfHealingListeners } from "../../adapters/deno/self-healing-listener.ts";
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
+import { selfHealingListeners } from "../../adapters/deno/self-healing-listener.ts";
 import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
 import { connectSocket } from "../../adapters/node-api/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";

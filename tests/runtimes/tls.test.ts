@@ -24,8 +24,8 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
-import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const limits = { clock: runtime.clock, timeout: waitLimit };

@@ -4,20 +4,21 @@
  * slower than the network, so that a group decides before one of its servers knows. The answers to
  * the clients must be linearizable, and a reader of changes must see each write once.
  */
-import { History, type KeyOutput } from "../simulator/checkers/history.ts";
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
+
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
-import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { network } from "../../core/agent/network.ts";
 import type { Consistency } from "../../core/api/store.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
+import { History, type KeyOutput } from "../simulator/checkers/history.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import type { Catch } from "./mutants.ts";
 import { WanderingReader } from "./wandering-reader.ts";
-import { network } from "../../core/agent/network.ts";
 
 /** A server on a simulated machine, as `consul agent -server` starts it. */
 export function startServer(

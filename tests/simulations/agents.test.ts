@@ -3,13 +3,14 @@
  * connections, and disks lose data that was not durable. Keys are written through any agent, and a
  * crash loses none of them.
  */
-import { describeOperation } from "../simulator/checkers/history.ts";
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
+
 import type { Agent } from "../../core/agent/agent.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { describeOperation } from "../simulator/checkers/history.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, machines, put, runAgentSwarm, sleep, startServer } from "./agent-swarm.ts";
 

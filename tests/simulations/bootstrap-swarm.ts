@@ -16,15 +16,15 @@
  * gets the data of two groups. In the end, when all servers but a lost one can talk, each of them
  * is soon in a group.
  */
-import { World } from "../simulator/world.ts";
+
 import { Bootstrap } from "../../core/agent/bootstrap/bootstrap.ts";
-import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
-import { mayJoinCluster } from "../../core/agent/leader/autopilot.ts";
-import { decode, encode } from "../../core/codec/cbor.ts";
 import type { BootstrapMessage } from "../../core/agent/bootstrap/messages.ts";
+import { mayJoinCluster } from "../../core/agent/leader/autopilot.ts";
+import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
 import type { Member } from "../../core/api/cluster.ts";
+import { decode, encode } from "../../core/codec/cbor.ts";
 import type { Clock } from "../../core/ports/clock.ts";
-import { randomBelow, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { RaftServer } from "../../core/raft/messages.ts";
@@ -32,6 +32,7 @@ import { majority } from "../../core/raft/quorum.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis, NodeId } from "../../core/types/ids.ts";
+import { World } from "../simulator/world.ts";
 import type { Catch } from "./mutants.ts";
 
 /** A violation of one of the rules above. */

@@ -5,8 +5,8 @@ import { main } from "../simulator/group/command.ts";
 import { asArguments, reduce } from "../simulator/group/reduce.ts";
 import { faultFamilies } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { hunt, loadMutant, mutations } from "./mutants.ts";
 import { root } from "../support/system.ts";
+import { hunt, loadMutant, mutations } from "./mutants.ts";
 
 async function run(...words: string[]): Promise<{ code: number; lines: string[] }> {
   const lines: string[] = [];

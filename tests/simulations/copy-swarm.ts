@@ -2,7 +2,7 @@
  * A server is copied while the network is partitioned, and clients write on both sides. If the copy
  * is stopped in time, no acknowledged write is lost. Otherwise one history must stop its servers.
  */
-import { randomBelow, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";

@@ -9,8 +9,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { simulate } from "../simulator/group/simulate.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root } from "../support/system.ts";
 import { repetitions } from "../support/repetitions.ts";
+import { root } from "../support/system.ts";
 
 const file = join(root, "tests/simulations/hashes.txt");
 const isRewriting = process.env["REWRITE"] !== undefined;

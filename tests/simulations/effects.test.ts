@@ -4,8 +4,8 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { assert, describe, it } from "../support/harness.ts";
 import { excessOf, kinds } from "./effects.ts";
-import { directory } from "./mutation-table.ts";
 import { load, type Mutation } from "./mutants.ts";
+import { directory } from "./mutation-table.ts";
 
 const unlimitedTrees: Mutation = {
   name: "a transaction reads trees without a limit",

@@ -5,15 +5,17 @@
  *
  *   effect ≤ effectFactor × size of the command + effectBytesMax
  */
-import { Catalog } from "../../core/catalog/catalog.ts";
-import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/commands.ts";
-import type { CaFields } from "../../core/catalog/model/ca-records.ts";
-import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
-import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
-import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
+
 import { encodeCommand, StateMachine } from "../../core/agent/server/raft/fsm.ts";
 import { RequestAndApplyMetrics } from "../../core/agent/server/raft/store-metrics.ts";
+import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
+import { Catalog } from "../../core/catalog/catalog.ts";
+import type { CaFields } from "../../core/catalog/model/ca-records.ts";
+import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/commands.ts";
+import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
+import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
 import { createIntentionEnd } from "../../core/connect/intentions.ts";
+import { noMetrics } from "../../core/ports/telemetry.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
@@ -21,7 +23,6 @@ import { writeTxnTreesMax } from "../../core/types/work-limits.ts";
 import { putToken, tokenOf } from "../support/acl-records.ts";
 import { putDefaults, putIntention, putQuery } from "../support/routing-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
-import { noMetrics } from "../../core/ports/telemetry.ts";
 
 const effectFactor = 8;
 /** The largest trees that a transaction may read, with some room for the fields of each record. */

@@ -4,17 +4,17 @@
  */
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
+import { network } from "../../core/agent/network.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { randomBelow, randomBetween } from "../../core/ports/random.ts";
+import { connectPlugin } from "../../plugins/connect/plugin.ts";
+import { configHost } from "../core/config/host.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
-import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { network } from "../../core/agent/network.ts";
-import { connectPlugin } from "../../plugins/connect/plugin.ts";
 
 async function startServer(host: SimHost, datacenter: string, settings: Readonly<Record<string, unknown>>): Promise<Agent> {
   const { runtime } = host;

@@ -10,8 +10,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runGossipSeed } from "../simulator/gossip/swarm.ts";
 import { assert, describe, it, trapAmbient } from "../support/harness.ts";
-import { root } from "../support/system.ts";
 import { repetitions } from "../support/repetitions.ts";
+import { root } from "../support/system.ts";
 
 const hashes = join(root, "tests/simulations/gossip-hashes.txt");
 const isRewriting = process.env["REWRITE"] !== undefined;

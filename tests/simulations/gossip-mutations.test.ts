@@ -5,8 +5,8 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { gossipMutations, loadGossipMutant } from "./gossip-mutants.ts";
 import { root } from "../support/system.ts";
+import { gossipMutations, loadGossipMutant } from "./gossip-mutants.ts";
 
 /** The number of seeds for each error. The rarest errors need about half of them. */
 const seeds = Number(process.env["MUTATION_SEEDS"] ?? 40);

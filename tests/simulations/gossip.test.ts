@@ -1,6 +1,7 @@
 /** The gossip protocol in large pools gives the results of docs/internals/gossip-simulation.md. */
 import { gossipMain } from "../simulator/gossip/command.ts";
 import {
+  broadcasting,
   failing,
   forming,
   joining,
@@ -9,7 +10,6 @@ import {
   placing,
   plainSwim,
   poolOf,
-  broadcasting,
   variants,
   withStallSensor,
   wronging,

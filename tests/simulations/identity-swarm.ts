@@ -2,17 +2,18 @@
  * Three servers and a client agent, against forged gossip and cloned machines. The originals run
  * on, so nothing may change: not the group, not the catalog, and no write of the client may fail.
  */
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
+
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { eventually, put, sleep, startAgent } from "./agent-swarm.ts";
 import type { Catch } from "./mutants.ts";
 

@@ -2,16 +2,17 @@
  * Whole agents that must find one another. The network or a server may come late, and their lists
  * of addresses contain their own. Time is virtual.
  */
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
+
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
+import { network } from "../../core/agent/network.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
-import { network } from "../../core/agent/network.ts";
 
 /** One agent: its settings, given the addresses of all agents of the case in their order. */
 interface Starting {

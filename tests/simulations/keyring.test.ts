@@ -5,16 +5,16 @@
  */
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
-import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { network } from "../../core/agent/network.ts";
 import type { KeyringRequest } from "../../core/api/keyring.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, toBase64 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { configHost } from "../core/config/host.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
-import { configHost } from "../core/config/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { network } from "../../core/agent/network.ts";
 
 const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 /** The time limit for one step, with crashes during the step. */

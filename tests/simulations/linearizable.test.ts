@@ -1,8 +1,9 @@
 /** Tests the checker of histories with histories whose result is known. */
-import { fc } from "../support/property.ts";
+
 import { type KeyInput, type KeyOperation, type KeyOutput, keyModel } from "../simulator/checkers/history.ts";
 import { linearizable } from "../simulator/checkers/linearizable.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { fc } from "../support/property.ts";
 
 const put = (value: string): KeyInput => ({ kind: "put", value });
 const get: KeyInput = { kind: "get" };

@@ -10,14 +10,14 @@
  */
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { WalBatch } from "../../adapters/shared/wal-batch.ts";
-import { type WalFileOperation, WalLog, type RecoveredWal } from "../../adapters/shared/wal-log.ts";
-import { encodeDurableMark, durableMarkFileName } from "../../adapters/shared/wal-mark.ts";
-import { SimFiles, sectorBytes } from "../simulator/files.ts";
-import { Violation } from "../simulator/checkers/violation.ts";
+import { type RecoveredWal, type WalFileOperation, WalLog } from "../../adapters/shared/wal-log.ts";
+import { durableMarkFileName, encodeDurableMark } from "../../adapters/shared/wal-mark.ts";
 import { crc32 } from "../../core/codec/checksums.ts";
-import { randomBelow, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow } from "../../core/ports/random.ts";
 import type { LogEntry } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { Violation } from "../simulator/checkers/violation.ts";
+import { SimFiles, sectorBytes } from "../simulator/files.ts";
 import type { Catch } from "./mutants.ts";
 
 const bootsMax = 10;

@@ -18,9 +18,9 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import type { Failure, Profile, Recovery, simulate } from "../simulator/group/simulate.ts";
+import { root } from "../support/system.ts";
 import type { huntAgents } from "./agent-swarm.ts";
 import type { runLog } from "./log-swarm.ts";
-import { root } from "../support/system.ts";
 
 export interface Mutation {
   readonly name: string;

@@ -6,8 +6,8 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { type Catch, loadMutant, type Mutation } from "./mutants.ts";
 import { root } from "../support/system.ts";
+import { type Catch, loadMutant, type Mutation } from "./mutants.ts";
 
 /** The number of seeds for each error. The rarest errors need about half of them. */
 export const seeds = Number(process.env["MUTATION_SEEDS"] ?? 200);

@@ -7,7 +7,7 @@
  * No fault is ever repaired, but each leaves a majority of the voters running, with intact disks
  * and in reach of each other.
  */
-import { randomBelow, randomBetween, type Random, shuffle } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
 import { majority } from "../../core/raft/quorum.ts";
 import type { Millis, NodeId } from "../../core/types/ids.ts";
 import type { SimHost } from "../simulator/host.ts";

@@ -1,5 +1,5 @@
 import { asArguments } from "../simulator/group/reduce.ts";
-import { simulate, type SimulateOptions, type Simulation } from "../simulator/group/simulate.ts";
+import { type SimulateOptions, type Simulation, simulate } from "../simulator/group/simulate.ts";
 
 /** Simulates a group. Rejects if that fails, with the command that replays it. */
 export async function run(options: SimulateOptions): Promise<Simulation> {

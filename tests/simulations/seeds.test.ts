@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "../support/harness.ts";
-import { run } from "./run.ts";
 import { root } from "../support/system.ts";
+import { run } from "./run.ts";
 
 describe("simulator regression seeds", () => {
   const pinned = readFileSync(join(root, "tests/simulations/seeds.txt"), "utf8")

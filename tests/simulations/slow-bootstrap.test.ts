@@ -3,9 +3,10 @@
  * nevertheless. Some seeds of bootstrap-swarm.ts test the bootstrap alone in this way, together
  * with other faults.
  */
+
+import type { Millis } from "../../core/types/ids.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
-import type { Millis } from "../../core/types/ids.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { machines, sleep, startServer } from "./agent-swarm.ts";
 

@@ -1,7 +1,5 @@
 /** DNS at a client agent that loses its servers, with whole agents in virtual time. */
 import dnsPacket, { type RecordType } from "dns-packet";
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
 import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
@@ -10,6 +8,8 @@ import type { ServerContext } from "../../core/plugin/rpc.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
 import { register } from "../core/catalog/random-commands.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, sleep, startAgent } from "./agent-swarm.ts";
 

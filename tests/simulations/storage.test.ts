@@ -1,12 +1,13 @@
 /**
  * The simulated disk keeps the promises of every storage, and really tears, loses and damages data.
  */
-import { SimFiles } from "../simulator/files.ts";
-import { World } from "../simulator/world.ts";
+
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { entry, storageContract } from "../contract/storage.ts";
+import { SimFiles } from "../simulator/files.ts";
+import { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 /**

@@ -11,14 +11,15 @@
  *   an election ends
  *   followers forget a silent leader
  */
-import { check, Violation } from "../simulator/checkers/violation.ts";
-import type { SimHost } from "../simulator/host.ts";
+
 import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { check, Violation } from "../simulator/checkers/violation.ts";
+import type { SimHost } from "../simulator/host.ts";
 import { eventually, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
 import type { Catch } from "./mutants.ts";

@@ -4,8 +4,6 @@
  * fail. Each answer at the client is compared with the states that the servers' catalogs have had.
  */
 import { gunzipSync, gzipSync } from "node:zlib";
-import type { SimHost } from "../simulator/host.ts";
-import { World } from "../simulator/world.ts";
 import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { type Consistency, type ReadMeta, viewStalenessMax } from "../../core/api/store.ts";
@@ -13,14 +11,16 @@ import type { Command } from "../../core/catalog/model/commands.ts";
 import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
 import type { Plugin } from "../../core/plugin/plugin.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
+import { register } from "../core/catalog/random-commands.ts";
+import type { SimHost } from "../simulator/host.ts";
+import { World } from "../simulator/world.ts";
 import { eventually, machines, sleep, startAgent } from "./agent-swarm.ts";
 import type { Catch } from "./mutants.ts";
-import { register } from "../core/catalog/random-commands.ts";
 
 const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
 const token = "5ec2e700-0000-0000-0000-000000000001";

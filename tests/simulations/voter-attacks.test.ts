@@ -3,7 +3,7 @@
  * server's certificate. The attacker therefore forges gossip, and holds, relays and resets
  * connections, but neither reads nor writes them.
  */
-import type { SimHost } from "../simulator/host.ts";
+
 import type { Member } from "../../core/api/cluster.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -13,6 +13,7 @@ import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import type { SimHost } from "../simulator/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, groupOf, type Machine } from "./identity-swarm.ts";

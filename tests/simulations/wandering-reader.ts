@@ -1,10 +1,11 @@
 /** Follows `agent.changes()` at one agent after the other, also at those that are cut off. */
-import type { World } from "../simulator/world.ts";
+
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { Change } from "../../core/catalog/model/changes.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { text } from "../../core/types/bytes.ts";
+import type { World } from "../simulator/world.ts";
 
 const visitsAtEndMax = 100;
 

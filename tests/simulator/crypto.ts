@@ -1,7 +1,7 @@
-import type { Crypto } from "../../core/ports/crypto.ts";
-import type { Random } from "../../core/ports/random.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { aesGcm } from "../../adapters/shared/aes-gcm.ts";
+import type { Crypto } from "../../core/ports/crypto.ts";
+import type { Random } from "../../core/ports/random.ts";
 
 /** The real algorithms, which are functions; but entropy from the seed. */
 export function createSimCrypto(entropy: Random): Crypto {

@@ -1,9 +1,10 @@
 /**
  * A simulated directory as the port below log and snapshots: what it makes durable takes its time.
  */
+
+import type { Directory, OpenFile } from "../../adapters/shared/directory.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import type { Directory, OpenFile } from "../../adapters/shared/directory.ts";
 import type { SimFile, SimFiles } from "./files.ts";
 
 /** The machine, as its directories see it. */

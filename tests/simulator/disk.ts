@@ -1,11 +1,11 @@
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
-import type { DiskSpace, Storage } from "../../core/ports/storage.ts";
-import { AgentError } from "../../core/types/errors.ts";
-import type { Millis } from "../../core/types/ids.ts";
+import type { Machine } from "../../adapters/memory-network/machine.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
 import { snapshotNamesNewestFirst } from "../../adapters/shared/snapshot-file.ts";
 import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
-import type { Machine } from "../../adapters/memory-network/machine.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
+import type { DiskSpace, Storage } from "../../core/ports/storage.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
 import { type DiskPace, SimDirectory } from "./directory.ts";
 import { SimFileStore } from "./file-store.ts";
 import { SimFiles, sectorBytes } from "./files.ts";

@@ -13,10 +13,11 @@
  * Besides, a disk may lie: `damage.ts` has it lose a write that it confirmed, put one somewhere
  * else, or turn a bit.
  */
-import { randomBelow, type Random } from "../../core/ports/random.ts";
+
+import type { WalFileOperation } from "../../adapters/shared/wal-log.ts";
+import { type Random, randomBelow } from "../../core/ports/random.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
-import type { WalFileOperation } from "../../adapters/shared/wal-log.ts";
 
 /** A sector is written as a whole. Real ones are larger; these also tear small records. */
 export const sectorBytes = 64;

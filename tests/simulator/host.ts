@@ -1,23 +1,23 @@
+import type { Machine } from "../../adapters/memory-network/machine.ts";
+import type { Network } from "../../adapters/memory-network/network.ts";
+import { createPollingFileWatch } from "../../adapters/shared/file-watch.ts";
+import { createHttpClient } from "../../adapters/shared/http-client.ts";
+import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
-import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { Datagrams } from "../../core/ports/datagrams.ts";
+import type { FileWatch } from "../../core/ports/file-watch.ts";
 import type { HttpClient } from "../../core/ports/http.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams } from "../../core/ports/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
-import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
-import { createPollingFileWatch } from "../../adapters/shared/file-watch.ts";
-import { createHttpClient } from "../../adapters/shared/http-client.ts";
-import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry.ts";
-import { SimDisk } from "./disk.ts";
-import type { Machine } from "../../adapters/memory-network/machine.ts";
-import type { SimContext } from "./event-queue.ts";
-import type { Network } from "../../adapters/memory-network/network.ts";
+import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import { createSimCrypto } from "./crypto.ts";
+import { SimDisk } from "./disk.ts";
+import type { SimContext } from "./event-queue.ts";
 
 export interface HostOptions {
   /** Seconds this host's clocks count in one second of the world. Default 1. */

@@ -9,13 +9,14 @@
  * Tested by the same contract suites as the real runtimes: if a real socket can do it, so can this
  * one.
  */
-import type { Millis } from "../../core/types/ids.ts";
-import type { Random } from "../../core/ports/random.ts";
+
+import { Network } from "../../adapters/memory-network/network.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import type { Random } from "../../core/ports/random.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import type { SimContext } from "./event-queue.ts";
 import { type Event, EventQueue } from "./event-queue.ts";
 import { type HostOptions, SimHost } from "./host.ts";
-import type { SimContext } from "./event-queue.ts";
-import { Network } from "../../adapters/memory-network/network.ts";
 import { takeTurns } from "./turns.ts";
 
 export class World implements SimContext {

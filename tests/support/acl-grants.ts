@@ -3,7 +3,7 @@ import { webCrypto } from "../../adapters/web/crypto.ts";
 import type { Caller } from "../../core/acl/acl.ts";
 import { compileAuthorizer } from "../../core/acl/compile.ts";
 import { tokenRulesInDatacenter } from "../../core/acl/grants.ts";
-import type { UnindexedAclRecord, TokenWithRolesAndPolicies } from "../../core/catalog/model/acl-records.ts";
+import type { TokenWithRolesAndPolicies, UnindexedAclRecord } from "../../core/catalog/model/acl-records.ts";
 import { finish } from "../../core/types/steps.ts";
 import { linksTo, tokenOf } from "./acl-records.ts";
 

@@ -3,7 +3,7 @@ import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { validityForDays } from "../../core/connect/connect.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
-import { createAgentAuthority, issueAgentCertificate, type AgentCertificateFields } from "../../plugins/cli/certificate-files.ts";
+import { type AgentCertificateFields, createAgentAuthority, issueAgentCertificate } from "../../plugins/cli/certificate-files.ts";
 
 export interface TestAuthority {
   /** The CA's certificate, as PEM. */

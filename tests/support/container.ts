@@ -9,7 +9,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { builtExecutable } from "./executable.ts";
 import { type Machine, Network } from "./network.ts";
-import { type Finished, missingProgram, root, RunningAgent, run, temporaryFolder } from "./program.ts";
+import { type Finished, missingProgram, RunningAgent, root, run, temporaryFolder } from "./program.ts";
 
 export interface ContainerOptions {
   readonly machine: Machine;

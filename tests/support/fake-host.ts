@@ -1,7 +1,7 @@
 /** A terminal, a file system and an HTTP peer in memory, for tests of the command line. */
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/http.ts";
-import { type ByteContent, type Bytes, readWhole, concat, text, utf8 } from "../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, concat, readWhole, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
 export interface FakeHostOptions {

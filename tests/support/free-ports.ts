@@ -4,7 +4,7 @@
  */
 import { createSocket } from "node:dgram";
 import { createServer } from "node:net";
-import { claimPortRange, type PortRange, ownPortRange } from "./port-range.ts";
+import { claimPortRange, ownPortRange, type PortRange } from "./port-range.ts";
 
 let ground: PortRange | undefined;
 let nextPort = 0;

@@ -14,8 +14,8 @@
  */
 import { join } from "node:path";
 import { assert } from "./harness.ts";
-import { waitFor, withWaitLimit } from "./wait-limit.ts";
 import { freePorts, type Ports, type Response, RunningAgent, request, temporaryFolder } from "./program.ts";
+import { waitFor, withWaitLimit } from "./wait-limit.ts";
 
 /**
  * The maximum number of attempts to read all servers at the same index. Writes whose clients gave

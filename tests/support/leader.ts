@@ -7,8 +7,8 @@ import { defaultRetention } from "../../core/catalog/model/changes.ts";
 import type { Command, CommandResult } from "../../core/catalog/model/commands.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Clock } from "../../core/ports/clock.ts";
-import { silent } from "./raft-driver.ts";
 import { noMetrics } from "../../core/ports/telemetry.ts";
+import { silent } from "./raft-driver.ts";
 
 export interface Surroundings {
   readonly clock: Clock;

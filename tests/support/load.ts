@@ -13,11 +13,11 @@
 import http from "node:http";
 import { performance } from "node:perf_hooks";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { type Random, randomBelow } from "../../core/ports/random.ts";
 import { describeOperation, History, type KeyInput, type KeyOutput } from "../simulator/checkers/history.ts";
-import { randomBelow, type Random } from "../../core/ports/random.ts";
 import type { Group, Server } from "./group.ts";
-import { withWaitLimit } from "./wait-limit.ts";
 import { assert } from "./harness.ts";
+import { withWaitLimit } from "./wait-limit.ts";
 
 const clientsDefault = 6;
 /** Number of keys in use at the same time. */

@@ -2,10 +2,10 @@
 import { X509Certificate } from "node:crypto";
 import { createClient } from "../../adapters/client/client.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { agentUri, serviceUri } from "../../core/connect/spiffe.ts";
 import type { CertificateWithKey, LeafFields } from "../../core/ports/certificates.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
+import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { createAgent } from "./embedded.ts";
 import { type Disguise, forgeriesOf, poseAsClient, poseAsServer } from "./impostor.ts";
 import { waitLimit } from "./wait-limit.ts";

@@ -9,9 +9,9 @@
 import { spawnSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { hasOwnNetwork } from "./own-network.ts";
 import { ownPortRange } from "./port-range.ts";
 import { consulPath, temporaryFolder } from "./program.ts";
-import { hasOwnNetwork } from "./own-network.ts";
 
 export interface Machine {
   readonly address: string;

@@ -5,8 +5,8 @@ import { Ajv2020 } from "ajv/dist/2020.js";
 import type { Fetch } from "./acl.ts";
 import { createAgent } from "./embedded.ts";
 import { testIssuer } from "./jwt.ts";
-import { waitFor } from "./wait-limit.ts";
 import { root } from "./system.ts";
+import { waitFor } from "./wait-limit.ts";
 
 type Content = Readonly<Record<string, { readonly schema: object }>>;
 type Reference = { readonly $ref: string };

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { aclConfig, type Fetch, managementSecret, tokenWith } from "./acl.ts";
-import { waitFor } from "./wait-limit.ts";
 import { root } from "./system.ts";
+import { waitFor } from "./wait-limit.ts";
 
 export interface Row {
   readonly request: string;

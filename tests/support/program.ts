@@ -10,11 +10,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { freePorts } from "./free-ports.ts";
-import { waitFor, withWaitLimit } from "./wait-limit.ts";
 import { type Finished, missingProgram, root, run, runtimeCommand, temporaryFolder } from "./system.ts";
+import { waitFor, withWaitLimit } from "./wait-limit.ts";
 
-export { freePorts };
 export * from "./system.ts";
+export { freePorts };
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 

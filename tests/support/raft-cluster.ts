@@ -7,7 +7,7 @@
  * was ever committed, all servers apply the same sequence, nothing acknowledged is lost, terms and
  * votes survive restarts, and each machine's own invariants hold.
  */
-import { randomBelow, randomBetween, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import {
   type Configuration,

@@ -13,14 +13,14 @@ import { Buffer, isUtf8 } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
-import { decodeAll, type Encodable, encode, Malformed, type Value, isMap } from "../../core/codec/msgpack.ts";
+import { decodeAll, type Encodable, encode, isMap, Malformed, type Value } from "../../core/codec/msgpack.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { packValues } from "../../core/rpc/packed.ts";
 import type { Fetch } from "./acl.ts";
 import { createAgent } from "./embedded.ts";
 import { assert } from "./harness.ts";
-import { ResponseDiff, type Mismatch, withoutEmpty } from "./response-diff.ts";
+import { type Mismatch, ResponseDiff, withoutEmpty } from "./response-diff.ts";
 import { root } from "./system.ts";
 
 export interface Exchange {

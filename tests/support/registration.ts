@@ -1,7 +1,8 @@
 /** Registrations for the catalog. A test names only the fields that matter to it. */
-import { registerNode } from "../simulator/group/workload.ts";
+
 import type { NewSession, RegisterCommand } from "../../core/catalog/model/commands.ts";
 import type { CheckFields, ServiceFields } from "../../core/catalog/model/records.ts";
+import { registerNode } from "../simulator/group/workload.ts";
 
 /** Registers a node, with `service` and `checks` if they are given. */
 export function registration(node: string, more: Partial<Omit<RegisterCommand, "kind" | "node">> = {}): RegisterCommand {

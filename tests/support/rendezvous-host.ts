@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { assert } from "./harness.ts";
-import { waitFor } from "./wait-limit.ts";
 import { consulCommand } from "./program.ts";
+import { waitFor } from "./wait-limit.ts";
 
 export interface RendezvousHost {
   readonly url: string;

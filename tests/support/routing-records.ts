@@ -1,6 +1,7 @@
 /** Commands that store prepared queries, config entries and intentions. */
+
+import type { ConnectCommandOf, PreparedQuery } from "../../core/catalog/model/connect-records.ts";
 import { preparedQueryFromJson } from "../../core/catalog/model/prepared-query-fields.ts";
-import type { PreparedQuery, ConnectCommandOf } from "../../core/catalog/model/connect-records.ts";
 
 /** The ID is the name, too. */
 export function putQuery(id: string, more: Partial<PreparedQuery> = {}): ConnectCommandOf<"preparedQueryPut"> {

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { assert } from "./harness.ts";
 import { claimPortRange } from "./port-range.ts";
-import { waitFor } from "./wait-limit.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "./program.ts";
+import { waitFor } from "./wait-limit.ts";
 
 /** Starts the servers s1, s2, … on their own loopback addresses. All agents end with the test. */
 export async function secureCluster(test: TestContext, serverCount: number) {

@@ -7,9 +7,9 @@
 import { constants } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import type { FileSystem } from "../../adapters/node-api/file-system.ts";
-import { type SimFile, SimFiles } from "../simulator/files.ts";
-import { randomBelow, type Random } from "../../core/ports/random.ts";
+import { type Random, randomBelow } from "../../core/ports/random.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { type SimFile, SimFiles } from "../simulator/files.ts";
 
 export class SimulatedFileSystem {
   /** So many of 100 changes and syncs fail. */

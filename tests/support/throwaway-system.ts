@@ -6,8 +6,8 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { waitFor } from "./wait-limit.ts";
 import { missingProgram, root, run, temporaryFolder } from "./program.ts";
+import { waitFor } from "./wait-limit.ts";
 
 export interface ThrowawaySystem {
   /** Runs lines of bash as root, and returns their trimmed output. Rejects if a command fails. */

@@ -1,8 +1,9 @@
 /**
  * Waits until a cluster has done something by itself, through Consul's own means: blocking queries.
  */
-import { waitFor } from "./wait-limit.ts";
+
 import type { RunningAgent } from "./program.ts";
+import { waitFor } from "./wait-limit.ts";
 
 /**
  * Resolves with the first answer that `holds` accepts. There is one request at a time, and it

@@ -5,7 +5,7 @@ import { before } from "node:test";
 import { portsFor } from "../support/group.ts";
 import { assert, describe, it, itWithCleanup } from "../support/harness.ts";
 import { type Ports, portFlags, request } from "../support/program.ts";
-import { needsWine, Wine, type WindowsProcess } from "../support/wine.ts";
+import { needsWine, type WindowsProcess, Wine } from "../support/wine.ts";
 import { cloneOnWindows } from "./clone.ts";
 
 /** Asserts that `start` gives an agent with its whole web UI, which ends with 0 when it leaves. */

@@ -2,9 +2,9 @@
 import { after } from "node:test";
 import type { JSHandle, Page } from "playwright-core";
 import type { AgentHandle } from "../../adapters/web/embed.ts";
-import { closeBrowser, needsChromium, newProfile } from "../ui/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page as Guide } from "../support/listings.ts";
+import { closeBrowser, needsChromium, newProfile } from "../ui/support/browser.ts";
 import { printFigures } from "./browser/figures.ts";
 import { bundleForWeb, judge } from "./web/bundle.ts";
 

@@ -5,10 +5,10 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { compileFunction } from "node:vm";
 import { buildSync } from "esbuild";
+import { FakeAgent, range } from "../adapters/client/fake-agent.ts";
+import { assert, it } from "../support/harness.ts";
 import { root } from "../support/system.ts";
 import { waitLimit } from "../support/wait-limit.ts";
-import { assert, it } from "../support/harness.ts";
-import { FakeAgent, range } from "../adapters/client/fake-agent.ts";
 
 /** Returns a function that evaluates the module anew. */
 function compile(file: string) {

@@ -5,12 +5,12 @@ import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { caseNames, suiteConfig } from "../adapters/client/suite.ts";
-import { closeBrowser, needsChromium, newProfile } from "../ui/support/browser.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitLimit } from "../support/wait-limit.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
+import { waitLimit } from "../support/wait-limit.ts";
 import { workerdPath } from "../support/workerd.ts";
+import { closeBrowser, needsChromium, newProfile } from "../ui/support/browser.ts";
 import { bundleForWeb } from "./web/bundle.ts";
 
 const suite = await bundleForWeb("tests/adapters/client/suite.ts");

@@ -5,9 +5,9 @@ import { load } from "js-yaml";
 import { Container, missingForContainers } from "../support/container.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { root, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

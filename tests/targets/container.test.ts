@@ -5,9 +5,9 @@ import { before } from "node:test";
 import { Container, missingForContainers, runContainer } from "../support/container.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
+import { enterOwnNetwork } from "../support/own-network.ts";
 import { missingProgram, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { enterOwnNetwork } from "../support/own-network.ts";
 
 enterOwnNetwork();
 

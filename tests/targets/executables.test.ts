@@ -5,7 +5,7 @@ import { median } from "../bench/side-by-side/figures.ts";
 import { memoryOf } from "../bench/side-by-side/process.ts";
 import { builtExecutable } from "../support/executable.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, run, RunningAgent } from "../support/program.ts";
+import { RunningAgent, root, run } from "../support/program.ts";
 
 async function millisOfVersion(command: string): Promise<number> {
   const took: number[] = [];

@@ -14,7 +14,7 @@ import {
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { plantIn } from "../support/planted-folder.ts";
-import { findProgram, root, run, RunningAgent, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { findProgram, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 // npm has set these, which would tell Bun that the machine has Node.
 for (const name of ["NODE", "npm_node_execpath"]) delete process.env[name];

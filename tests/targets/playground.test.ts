@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { accessible, closeBrowser, needsChromium, sees, tabTo, visit } from "../ui/support/browser.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, run } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
+import { accessible, closeBrowser, needsChromium, sees, tabTo, visit } from "../ui/support/browser.ts";
 import { printFigures } from "./browser/figures.ts";
 
 const file = join(root, ".build/playground.html");

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, RunningAgent, type StartOptions, temporaryFolder } from "../support/program.ts";
+import { RunningAgent, root, type StartOptions, temporaryFolder } from "../support/program.ts";
 
 /** Makes a method of the agent throw, and resolves with the agent's output. */
 async function crash(options: StartOptions): Promise<string> {

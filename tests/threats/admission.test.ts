@@ -1,6 +1,9 @@
 /** The rows of docs/internals/threat-model.md about who the server port lets in, and as what. */
+
+import { certificates } from "../../adapters/shared/certificates.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair } from "../../core/acl/join-code-exchange.ts";
+import { Fields } from "../../core/codec/fields.ts";
 import { FrameReader } from "../../core/peers/frames.ts";
 import { exchangeHello } from "../../core/peers/handshake.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
@@ -10,8 +13,6 @@ import { firstByte } from "../../core/rpc/first-byte.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { NodeId } from "../../core/types/ids.ts";
 import { redeem } from "../../plugins/join-codes/redeem.ts";
-import { certificates } from "../../adapters/shared/certificates.ts";
-import { Fields } from "../../core/codec/fields.ts";
 import { managementSecret } from "../support/acl.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, itWithCleanup as it } from "../support/harness.ts";

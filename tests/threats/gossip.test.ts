@@ -3,7 +3,6 @@
  * three servers and a client run in the simulator.
  */
 import { parseService } from "../../core/config/definitions-from-code.ts";
-import { World } from "../simulator/world.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
@@ -14,6 +13,7 @@ import { encodeMessage } from "../../core/swim/wire.ts";
 import { type Bytes, utf8 } from "../../core/types/bytes.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { eventually, sleep, startAgent } from "../simulations/agent-swarm.ts";
+import { World } from "../simulator/world.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { assert, it } from "../support/harness.ts";
 import { fc } from "../support/property.ts";

@@ -1,6 +1,6 @@
 /** The tutorial for Atlas auto-join, with `consul rendezvous` in the place of Atlas. */
 import { assert, it } from "../support/harness.ts";
-import { consulCommand, run, RunningAgent, temporaryFolder } from "../support/program.ts";
+import { consulCommand, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { startRendezvous } from "../support/rendezvous-host.ts";
 import { until } from "../support/until.ts";
 

@@ -8,9 +8,9 @@ import { after, before } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { Group, read, type Server, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 describe("three servers and a client", () => {
   let group: Group;

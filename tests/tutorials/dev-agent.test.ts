@@ -2,13 +2,14 @@
  * The steps of Consul's getting-started tutorial, with one agent in dev mode: its command line,
  * HTTP and DNS.
  */
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, before } from "node:test";
 import { proconsulVersion } from "../../core/version.ts";
 import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulCommand, run, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { consulCommand, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 describe("consul agent -dev", () => {
   let agent: RunningAgent;

@@ -1,8 +1,8 @@
 /** Links that a user follows from elsewhere: into another datacenter, or out of a tutorial. */
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { waitFor } from "../support/wait-limit.ts";
 import { RunningAgent } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
 import { button } from "./support/hands.ts";
 

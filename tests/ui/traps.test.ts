@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { run } from "../support/program.ts";
 import { needsChromium, sees, visit } from "./support/browser.ts";
 import { button, clipboard, heading, press } from "./support/hands.ts";
-import { submitDialog, choose, edit } from "./support/keys.ts";
+import { choose, edit, submitDialog } from "./support/keys.ts";
 import { Site } from "./support/site.ts";
 import { undoKeepsNewer } from "./support/undo.ts";
 

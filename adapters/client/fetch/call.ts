@@ -2,8 +2,8 @@
 import { ConsulError } from "../errors.ts";
 import { abortable, pause } from "../waiting.ts";
 import type { Endpoint, Outcome } from "./balancer.ts";
-import { attemptChannel, type AttemptEvent, retryChannel } from "./events.ts";
-import { pick, type PickContext, type PickResult, reportOutcome } from "./picker.ts";
+import { type AttemptEvent, attemptChannel, retryChannel } from "./events.ts";
+import { type PickContext, type PickResult, pick, reportOutcome } from "./picker.ts";
 import type { RoutedRequest, RoutePlan } from "./routing.ts";
 import { AttemptError } from "./sending.ts";
 

@@ -5,7 +5,7 @@ import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";
 import { Endpoint, RetryBudget } from "./balancer.ts";
-import { routerFromChain, defaultRouter, type Router, type Target } from "./routing.ts";
+import { defaultRouter, type Router, routerFromChain, type Target } from "./routing.ts";
 import type { BlockingQueryCache } from "./watches.ts";
 
 /** Calls of a service without instances share one explanation for this long. */

@@ -7,7 +7,7 @@ import { backOff, linkedAbortController } from "../waiting.ts";
 import { abortableWatch, type Watch } from "../watch.ts";
 import { type Endpoint, type Outcome, outcomes } from "./balancer.ts";
 import { type CallRequest, route, unlessAborted } from "./call.ts";
-import { pick, type PickContext, type PickRequest, type PickResult, refuseMutualTls, reportOutcome } from "./picker.ts";
+import { type PickContext, type PickRequest, type PickResult, pick, refuseMutualTls, reportOutcome } from "./picker.ts";
 import { serviceUrlOf } from "./service-url.ts";
 import type { EndpointOptions, ServiceEndpoint } from "./types.ts";
 import type { BlockingQueryCache } from "./watches.ts";

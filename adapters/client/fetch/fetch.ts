@@ -15,8 +15,8 @@ import { createFetchClient } from "./client.ts";
 import { createFetchSender } from "./sending.ts";
 import type { FetchClient, FetchClientOptions } from "./types.ts";
 
-export { ConsulError } from "../errors.ts";
 export type * from "../client.ts";
+export { ConsulError } from "../errors.ts";
 export type * from "./types.ts";
 
 /** Makes a client from options or from an address. Sends nothing yet. */

@@ -3,7 +3,7 @@ import { boolean, type Rules } from "../../../core/types/rules.ts";
 import { parseOptions } from "../arguments.ts";
 import { registrationRules, splitChecks } from "../definition.ts";
 import { ConsulError } from "../errors.ts";
-import { register, type Registration } from "../register.ts";
+import { type Registration, register } from "../register.ts";
 import { type Lifecycle, rejectAsClosed } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";

@@ -2,7 +2,7 @@
 import { errorMonitor } from "node:events";
 import type { Agent, ClientRequest } from "node:http";
 import type { Duplex } from "node:stream";
-import { checkServerIdentity, type ConnectionOptions } from "node:tls";
+import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import { Agent as AgentBase, type AgentConnectOpts } from "agent-base";
 import { ConsulError } from "../errors.ts";
 import { type Call, startCall } from "../fetch/call.ts";

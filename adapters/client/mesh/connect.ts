@@ -10,7 +10,7 @@ import { enforceRedirectMode } from "../fetch/redirect.ts";
 import { hrefOf, toRequestInit } from "../fetch/request-init.ts";
 import { verifyIntegrity, withFields } from "../fetch/response.ts";
 import { isUnsent, Pool } from "../node-http/pool.ts";
-import { toConsulError, consulRules, joinMesh } from "./join.ts";
+import { consulRules, joinMesh, toConsulError } from "./join.ts";
 import { meshRoute } from "./sender.ts";
 import type { ConnectOptions, Upstream } from "./types.ts";
 

@@ -5,9 +5,9 @@ import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { grantedEnvironment } from "../../node-api/permissions.ts";
 import { ConsulError } from "../errors.ts";
-import { agentUrlsOf, certificateVariables, type ClientOptions, warnOnConsole } from "../transport.ts";
 import { createAgentFetch } from "../node-http/agent-fetch.ts";
 import { tls } from "../node-http/dial.ts";
+import { agentUrlsOf, type ClientOptions, certificateVariables, warnOnConsole } from "../transport.ts";
 
 /** They are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
 const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];

@@ -9,8 +9,8 @@ import { withEnvironment } from "./environment.ts";
 import { platform } from "./platform.ts";
 import { createSocketSender } from "./sender.ts";
 
-export { ConsulError } from "../errors.ts";
 export type * from "../client.ts";
+export { ConsulError } from "../errors.ts";
 export type * from "../fetch/types.ts";
 export type * from "./types.ts";
 

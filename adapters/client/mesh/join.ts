@@ -1,21 +1,21 @@
 /** Puts core/connect/mesh on the runtime's ports and on the portable client. */
 import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
-import { leafCertificateApiPath, ConnectService } from "../../../core/connect/mesh/mesh.ts";
+import { ConnectService, leafCertificateApiPath } from "../../../core/connect/mesh/mesh.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
+import { createRuntime as onDeno } from "../../deno/runtime.ts";
+import { createRuntime as onNode } from "../../node/runtime.ts";
+import type { FullRuntime } from "../../node-api/runtime.ts";
 import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
 import type { Lifecycle } from "../shutdown.ts";
-import { withEnvironment } from "./environment.ts";
-import { platform } from "./platform.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
-import { createRuntime as onDeno } from "../../deno/runtime.ts";
-import type { FullRuntime } from "../../node-api/runtime.ts";
-import { createRuntime as onNode } from "../../node/runtime.ts";
+import { withEnvironment } from "./environment.ts";
+import { platform } from "./platform.ts";
 import type { ConsulClientOption } from "./types.ts";
 
 export interface MeshContext {

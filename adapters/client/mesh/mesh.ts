@@ -10,10 +10,10 @@
  * These files are loaded at the first call. types.ts has all that a user sees.
  */
 import { type Client, createClientParts } from "../create.ts";
-import { withEnvironment } from "./environment.ts";
-import { platform } from "./platform.ts";
 import { updateSignalListeners } from "../signals.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "../transport.ts";
+import { withEnvironment } from "./environment.ts";
+import { platform } from "./platform.ts";
 import type { ConnectOptions, Handler, ServeOptions, Server, Upstream } from "./types.ts";
 
 export * from "../client.ts";

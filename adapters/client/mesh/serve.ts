@@ -11,7 +11,7 @@ import { ConsulError } from "../errors.ts";
 import { register } from "../register.ts";
 import { addParticipant, closeClient } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { consulRules, toConsulError, joinMesh, type MeshContext } from "./join.ts";
+import { consulRules, joinMesh, type MeshContext, toConsulError } from "./join.ts";
 import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
 
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };

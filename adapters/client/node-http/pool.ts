@@ -11,7 +11,7 @@ import type { TLSSocket } from "node:tls";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { runDetached } from "../context.ts";
 import { AttemptError } from "../fetch/sending.ts";
-import { abortable, abortAfter, linkedAbortController } from "../waiting.ts";
+import { abortAfter, abortable, linkedAbortController } from "../waiting.ts";
 import { dial, type Route } from "./dial.ts";
 import { type Connection, exchange } from "./exchange.ts";
 import { Http1Connection } from "./http1.ts";

@@ -2,13 +2,14 @@
  * A cluster inside your process, for tests. Its members are whole agents with real time. They keep
  * their data in memory, and reach each other through network.ts, which can be cut.
  */
+
+import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
 import type { Clock } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { integer, listOf, type Rules, rule } from "../../../core/types/rules.ts";
 import { memoryStorage } from "../../shared/memory.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
-import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
-import { integer, listOf, type Rules, rule } from "../../../core/types/rules.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
 

@@ -3,9 +3,9 @@ import { runSoon } from "../../../core/ports/clock.ts";
 import type { Address, Clock, Streams, Timer } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { createRandom, seedOf } from "../../shared/random.ts";
-import { Network } from "../../memory-network/network.ts";
 import type { Machine } from "../../memory-network/machine.ts";
+import { Network } from "../../memory-network/network.ts";
+import { createRandom, seedOf } from "../../shared/random.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 
 /** These ports of a member's address exist only in memory. */

@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createJiti } from "jiti/static";
+import * as server from "../../../core/agent/extension.ts";
 import * as plugin from "../../../core/plugin/mod.ts";
 import * as http from "../../../plugins/http/extension.ts";
-import * as server from "../../../core/agent/extension.ts";
 
 const options = {
   // The cache would lie in the temporary folder, where other users could replace its code.

@@ -1,7 +1,8 @@
 /** The two forms of a plugin: `{ name, setup }`, and the short `{ name, discover }`. */
+
+import { type DiscoveryProvider, discoveryProviders } from "../../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../../core/plugin/host.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { type DiscoveryProvider, discoveryProviders } from "../../../core/plugin/discovery.ts";
 
 /** Throws `config-invalid` if `given` has neither form, or both. */
 export function asPlugin(given: unknown): AnyPlugin {

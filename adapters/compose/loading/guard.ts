@@ -2,12 +2,12 @@
 import type { Hooks } from "../../../core/plugin/hooks.ts";
 import type { AnyPlugin } from "../../../core/plugin/host.ts";
 import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
+import { type LeaderRoutine, leaderRoutines } from "../../../core/plugin/server.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
-import { type LeaderRoutine, leaderRoutines } from "../../../core/plugin/server.ts";
 
 const startTimeMax: Millis = 5000;
 /** A plugin that uses all the time until its deadline needs a moment to say that it is done. */

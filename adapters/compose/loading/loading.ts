@@ -18,10 +18,10 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { asPlugin } from "./forms.ts";
-import { describeThrown, guardPlugin, createErrorReporter } from "./guard.ts";
+import { createErrorReporter, describeThrown, guardPlugin } from "./guard.ts";
 import { findModule, importDefault } from "./modules.ts";
-import { catchUncaught } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
+import { catchUncaught } from "./uncaught.ts";
 
 const importTimeMax: Millis = 15_000;
 

@@ -3,8 +3,8 @@ import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
-import { stackFilesOf } from "./uncaught.ts";
 import { trustedPath } from "./trust.ts";
+import { stackFilesOf } from "./uncaught.ts";
 
 /** Gives an absolute path. A name without "./" is a file or, failing that, a package. */
 export async function findModule({ module, namedIn }: PluginEntry): Promise<string> {

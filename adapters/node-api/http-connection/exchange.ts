@@ -4,23 +4,24 @@
  *   stream ──headers──► a head as in HTTP/1.1 ──grammar.ts──► IncomingRequest ──► `direct` or `fetch`
  *          ──data─────► body.ts ──────────────────────────────┘
  */
+
+import { isBodiless } from "../../../core/go/http-status.ts";
 import type { DirectResponse } from "../../../core/ports/http.ts";
 import type { Http2Headers, Http2ServerStream } from "../../../core/ports/http2.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { isBodiless } from "../../../core/go/http-status.ts";
 import { type BodyFlowControl, type Framing, RequestBody } from "./body.ts";
 import type { AdmittedClient } from "./clients.ts";
-import type { FetchResponse, BodyStreamReader } from "./fetch.ts";
-import { type ParseFailure, readHead, parseFailure } from "./grammar.ts";
+import type { BodyStreamReader, FetchResponse } from "./fetch.ts";
+import { type ParseFailure, parseFailure, readHead } from "./grammar.ts";
 import { headerIn, type RequestHead } from "./head.ts";
 import {
-  serverWideResponse,
-  type SharedServerContext,
   internalErrorResponse,
-  plainTextHeaders,
   parseFailureOf,
+  plainTextHeaders,
+  type SharedServerContext,
+  serverWideResponse,
   type TimeoutTarget,
   tooMuchUnread,
 } from "./http-connection.ts";

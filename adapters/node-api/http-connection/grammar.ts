@@ -12,8 +12,9 @@
  *
  * Go's texts are used for all refusals.
  */
-import type { Bytes } from "../../../core/types/bytes.ts";
+
 import { reasonOf } from "../../../core/go/http-status.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
 import { type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Why a request is not handled at all. The connection ends after this answer. */

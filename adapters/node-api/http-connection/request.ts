@@ -1,10 +1,10 @@
 import type { DirectRequest } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type RequestBody, bodyTooLargeError } from "./body.ts";
+import { bodyTooLargeError, type RequestBody } from "./body.ts";
 import type { Client } from "./clients.ts";
 import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 

@@ -1,6 +1,7 @@
 /** The two forms of `AclApi`: for callers on the server port, and for those of the agent itself. */
-import type { Rule } from "../../acl/authorizer.ts";
+
 import type { Caller } from "../../acl/acl.ts";
+import type { Rule } from "../../acl/authorizer.ts";
 import { compileAuthorizer } from "../../acl/compile.ts";
 import { permissionDeniedError } from "../../acl/denial.ts";
 import type { DenialLog } from "../../acl/denials.ts";

@@ -1,23 +1,24 @@
 /** Makes callers of grants. Tokens with the same rule sources share one compiled `Authorizer`. */
-import type { Authorizer } from "../../acl/authorizer.ts";
+
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
+import type { Authorizer } from "../../acl/authorizer.ts";
 import { compileAuthorizer } from "../../acl/compile.ts";
 import { legacyTokenRules, tokenRulesInDatacenter } from "../../acl/grants.ts";
-import type { TokenWithRolesAndPolicies, PolicyRecord, TokenRecord } from "../../catalog/model/acl-records.ts";
+import type { PolicyRecord, TokenRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import { SerialQueue } from "../../time/turns.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { AgentError } from "../../types/errors.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { finish, type Steps } from "../../types/steps.ts";
 import {
-  pendingAclCompilationsMax,
   aclIdentityCharacterCost,
+  pendingAclCompilationsMax,
   singleTurnAclRulesLengthMax,
   tokenRulesCharactersMax,
 } from "../../types/work-limits.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 
 const compiledMax = 4096;
 const compiledBytesPerCharacter = 8;

@@ -3,15 +3,15 @@ import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { aclNotBootstrappedError, unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
-import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
+import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import { type Subscription, topics } from "../../catalog/tables/watch.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
-import { reauthorizeAttemptsMax, type Resolver, unstablePermissionsError } from "./resolver.ts";
+import { type Resolver, reauthorizeAttemptsMax, unstablePermissionsError } from "./resolver.ts";
 import { TokenSecretCache } from "./secret-map.ts";
 
 const knownMax = 16_384;

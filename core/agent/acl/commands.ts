@@ -3,19 +3,19 @@
  * rows count beside the given ones.
  */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
+import { permissionsForService } from "../../acl/operations.ts";
+import { nodeFromRegistration } from "../../catalog/apply/nodes.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { maintenanceTargetOf } from "../../catalog/model/check-ids.ts";
-import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
-import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
-import { nodeFromRegistration } from "../../catalog/apply/nodes.ts";
-import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import { nonExistentMessage } from "../../catalog/model/command-rejected.ts";
-import { isNamedOrTemplateQuery, type ConnectCommand } from "../../catalog/model/connect-records.ts";
+import type { Command, CommandResult, DeregisterCommand, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
+import { type ConnectCommand, isNamedOrTemplateQuery } from "../../catalog/model/connect-records.ts";
+import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
+import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
-import { permissionsForService } from "../../acl/operations.ts";
 import { sameName } from "../../types/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;

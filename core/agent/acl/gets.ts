@@ -7,8 +7,8 @@
  */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
 import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
+import { type AclVisibility, ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
-import { ResultFilter, type AclVisibility } from "../../catalog/model/result-filter.ts";
 
 /** The permission to learn whether the key or node that an operation names exists. */
 export function permissionsForTxnGet(op: TxnOp): readonly Permission[] {

@@ -1,11 +1,12 @@
 /** Finds the latest removal (tables/removal-log.ts) that a reader may have seen in an answer. */
-import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
+
 import type { Query } from "../../catalog/model/queries.ts";
 import type { AclVisibility } from "../../catalog/model/result-filter.ts";
+import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { requiredPermissions } from "./queries.ts";
 import { sameName } from "../../types/names.ts";
+import { requiredPermissions } from "./queries.ts";
 
 const kindsOf = {
   key: ["key", "tree"],

@@ -1,7 +1,7 @@
 /** The permissions that each query needs, and the kinds of rows in its answer. */
 import type { Authorizer, Permission } from "../../acl/authorizer.ts";
-import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
+import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import { type FilteredResource, resourceOfEntryKind } from "../../catalog/model/result-filter.ts";
 import { baseQueryOfChecksSince } from "../../catalog/query/since.ts";
 import { unreachable } from "../../types/errors.ts";

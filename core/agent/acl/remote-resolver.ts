@@ -10,17 +10,17 @@
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
-import type { TokenWithRolesAndPolicies, PolicyRecord } from "../../catalog/model/acl-records.ts";
+import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Timer } from "../../ports/clock.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { deepEqual } from "../../types/same.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import type { Resolver } from "./resolver.ts";
-import { TokenSecretCache, secretCharactersMax } from "./secret-map.ts";
+import { secretCharactersMax, TokenSecretCache } from "./secret-map.ts";
 
 const knownMax = 8192;
 const policiesMax = 4096;

@@ -7,9 +7,9 @@
  */
 import type { ReadMeta, SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { LruCache } from "../../types/lru-cache.ts";
 import { collectInSteps } from "../../types/steps.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 
 /** Two evaluations of these lists hold the same objects. Other answers are made for each reader. */
 const sharedKinds: ReadonlySet<QueryKind> = new Set<QueryKind>([

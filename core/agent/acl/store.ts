@@ -23,33 +23,33 @@
  */
 import type { Caller } from "../../acl/acl.ts";
 import { permissionDeniedError } from "../../acl/denial.ts";
+import { routeGlobalWrite, tokenForRemote } from "../../api/remote-datacenter.ts";
 import type {
   BlockingOptions,
-  FilteredCatalog,
+  CachedResult,
   Consistency,
+  FilteredCatalog,
   ReadMeta,
   ReadOptions,
-  CachedResult,
   SharedRead,
   StoreApi,
   WriteOptions,
 } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { QueryResults, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import { requireVisible } from "../../catalog/model/connect-records.ts";
+import type { Query, QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import type { CatalogFreshness } from "./catalog-resolver.ts";
 import { serverOnlyError } from "./commands.ts";
-import { routeGlobalWrite, tokenForRemote } from "../../api/remote-datacenter.ts";
 import { mayQuery, mayReadAllRows, type RequiredPermissions, requiredPermissions } from "./queries.ts";
-import { reauthorizeAttemptsMax, type Resolver, unstablePermissionsError, secretOrAnonymous } from "./resolver.ts";
+import { type Resolver, reauthorizeAttemptsMax, secretOrAnonymous, unstablePermissionsError } from "./resolver.ts";
 import { SharedResponses } from "./shared-responses.ts";
 import { FilteredCatalogs, type FilteredCatalogsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 
 const authorizedReadsMax = 16_384;
 /** A read with a longer key is checked each time. This also limits the memory. */

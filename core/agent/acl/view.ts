@@ -4,25 +4,26 @@
  * The index of an answer comes from its visible rows and from visible removals, and stays while
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
-import type { Authorizer } from "../../acl/authorizer.ts";
+
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
+import type { Authorizer } from "../../acl/authorizer.ts";
+import { hiddenSecret } from "../../acl/secrets.ts";
 import { readCacheKey } from "../../api/read-key.ts";
 import type { FilteredCatalog } from "../../api/store.ts";
-import type { Catalog } from "../../catalog/catalog.ts";
-import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
-import type { QueryResults, Evaluation, StreamedEvaluation, Query, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
-import { ResultFilter, type FilteredResource, type AclVisibility } from "../../catalog/model/result-filter.ts";
 import { isTreeRead } from "../../catalog/apply/txn.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
+import type { AuthMethodRecord, TokenRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
+import type { TxnOp, TxnResult } from "../../catalog/model/commands.ts";
+import type { Evaluation, Query, QueryKind, QueryOf, QueryResults, StreamedEvaluation } from "../../catalog/model/queries.ts";
+import { type AclVisibility, type FilteredResource, ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { Clock } from "../../ports/mod.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { hiddenSecret } from "../../acl/secrets.ts";
-import { lastRemovalIndex } from "./last-removal.ts";
-import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
-import { mayReadJwtProviders, requiredPermissions } from "./queries.ts";
-import type { AuthMethodRecord, TokenWithRolesAndPolicies, TokenRecord } from "../../catalog/model/acl-records.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { type CallerFactoryOptions, hasExpired } from "./callers.ts";
+import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
+import { lastRemovalIndex } from "./last-removal.ts";
+import { mayReadJwtProviders, requiredPermissions } from "./queries.ts";
 
 const viewsMax = 4096;
 /** The answers of all views whose index is remembered. */

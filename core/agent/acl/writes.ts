@@ -2,26 +2,27 @@
  * Checks the commands of a known caller against a fresh catalog, and passes them on with the
  * preconditions of that decision.
  */
-import type { Permission } from "../../acl/authorizer.ts";
+
 import type { Caller } from "../../acl/acl.ts";
+import type { Permission } from "../../acl/authorizer.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../api/store.ts";
+import { PreconditionRecorder } from "../../catalog/apply/preconditions.ts";
+import type { TxnError } from "../../catalog/apply/txn.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
-import { PreconditionRecorder } from "../../catalog/apply/preconditions.ts";
-import type { RowLookup } from "../../catalog/model/rows.ts";
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
-import type { TxnError } from "../../catalog/apply/txn.ts";
+import type { RowLookup } from "../../catalog/model/rows.ts";
 import { messageOf } from "../../types/errors.ts";
 import { withFields } from "../../types/extended.ts";
 import {
-  permissionsForCommand,
-  permissionsForTxnOps,
-  permissionsForSession,
   mayWriteNodeAndService,
+  permissionsForCommand,
+  permissionsForSession,
+  permissionsForTxnOps,
   skipUnauthorizedNodeUpdate,
 } from "./commands.ts";
-import { permissionsForTxnGet, markTxnGetIfHidden } from "./gets.ts";
+import { markTxnGetIfHidden, permissionsForTxnGet } from "./gets.ts";
 import type { FilteredCatalogs } from "./view.ts";
 
 /** Each write carries its author through the log. */

@@ -48,27 +48,27 @@
  */
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
+import { type Random, randomBetween } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { handleLeaderClaim, handleBootstrapMessage, enrollmentInAttempt } from "./member.ts";
-import {
-  type Ballot,
-  type Attempt,
-  compareBallots,
-  type BootstrapResponse,
-  type BootstrapMessage,
-  otherServersPerResponseMax,
-  readBootstrapResponse,
-  readBootstrapMessage,
-  sameServers,
-} from "./messages.ts";
-import { type SendBootstrapMessage, type ProposalResult, Proposal, type BootstrapNack } from "./proposal.ts";
-import { emptyRecord, type AttemptEnrollment, type BootstrapRecord, createRecordStore, type RecordStore } from "./record.ts";
-import { decideBootstrap, type BootstrapDecision } from "./set.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";
+import { enrollmentInAttempt, handleBootstrapMessage, handleLeaderClaim } from "./member.ts";
+import {
+  type Attempt,
+  type Ballot,
+  type BootstrapMessage,
+  type BootstrapResponse,
+  compareBallots,
+  otherServersPerResponseMax,
+  readBootstrapMessage,
+  readBootstrapResponse,
+  sameServers,
+} from "./messages.ts";
+import { type BootstrapNack, Proposal, type ProposalResult, type SendBootstrapMessage } from "./proposal.ts";
+import { type AttemptEnrollment, type BootstrapRecord, createRecordStore, emptyRecord, type RecordStore } from "./record.ts";
+import { type BootstrapDecision, decideBootstrap } from "./set.ts";
 
 const lookInterval: Millis = 1000;
 const againAfter: Millis = 100;

@@ -9,13 +9,14 @@
  * A server refuses every request about a bootstrap attempt in which it is not enrolled. It then
  * remembers the bootstrap attempt's number, and so can never enroll in it.
  */
-import type { NodeId } from "../../types/ids.ts";
+
 import { unreachable } from "../../types/errors.ts";
+import type { NodeId } from "../../types/ids.ts";
 import {
-  compareBallots,
   type Attempt,
-  type BootstrapResponse,
   type BootstrapMessage,
+  type BootstrapResponse,
+  compareBallots,
   sameAttempt,
   sameServers,
 } from "./messages.ts";

@@ -13,11 +13,11 @@ import { majority } from "../../raft/quorum.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import {
   type AcceptedProposal,
-  type Ballot,
-  compareBallots,
   type Attempt,
-  type BootstrapResponse,
+  type Ballot,
   type BootstrapMessage,
+  type BootstrapResponse,
+  compareBallots,
   type Outcome,
 } from "./messages.ts";
 

@@ -16,12 +16,12 @@ import { AgentError } from "../../types/errors.ts";
 import { asNodeIdList, type NodeId } from "../../types/ids.ts";
 import {
   type AcceptedProposal,
+  type Attempt,
   type Ballot,
   fieldsOf,
-  type Attempt,
   readAcceptedProposal,
-  readBallot,
   readAttempt,
+  readBallot,
   readNumber,
 } from "./messages.ts";
 

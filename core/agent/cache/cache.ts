@@ -12,20 +12,20 @@
  * does while no server answers. An unused cache has no timer and makes no call.
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
-import type { ReadResult, CacheApi, AgentCacheResult, CacheFetchOptions, CacheMeta } from "../../api/cache.ts";
+import type { AgentCacheResult, CacheApi, CacheFetchOptions, CacheMeta, ReadResult } from "../../api/cache.ts";
 import { readCacheKey } from "../../api/read-key.ts";
 import type { BlockingOptions, ReadOptions, SharedRead } from "../../api/store.ts";
-import type { QueryResults, QueryKind, QueryOf } from "../../catalog/model/queries.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
+import { copyOfText } from "../../types/bytes.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
 import { MaxAgeCache } from "./fetched.ts";
 import { watch } from "./watch.ts";
-import { type SharedReadWithSize, type BackgroundRefreshOptions, BackgroundRefreshCache } from "./watched.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
-import { copyOfText } from "../../types/bytes.ts";
+import { BackgroundRefreshCache, type BackgroundRefreshOptions, type SharedReadWithSize } from "./watched.ts";
 
 export interface AgentCacheOptions extends BackgroundRefreshOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;

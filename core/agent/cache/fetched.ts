@@ -3,10 +3,10 @@ import type { CacheFetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type CacheKey, CacheEntries } from "./entries.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
+import { CacheEntries, type CacheKey } from "./entries.ts";
 
 interface Entry extends CacheKey {
   loaded: { readonly value: unknown; readonly at: Millis } | undefined;

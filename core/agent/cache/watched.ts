@@ -7,15 +7,15 @@
  */
 import type { AclApi } from "../../api/acl.ts";
 import type { AgentCacheResult } from "../../api/cache.ts";
-import { type BlockingOptions, type CachedResult, type SharedRead, effectiveWait } from "../../api/store.ts";
+import { type BlockingOptions, type CachedResult, effectiveWait, type SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { type WaitOptions, type Waiter, Waiters } from "../../time/waiters.ts";
+import { type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { type CacheKey, CacheEntries } from "./entries.ts";
-import { watch, type CacheWatchOptions } from "./watch.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
+import { CacheEntries, type CacheKey } from "./entries.ts";
+import { type CacheWatchOptions, watch } from "./watch.ts";
 
 type Sized = { readonly bytes: number };
 export type SharedReadWithSize = SharedRead<QueryKind, Sized>;

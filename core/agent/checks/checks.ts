@@ -24,13 +24,13 @@
  */
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Machine } from "../../machine.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
+import { type Random, randomBetween } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ttlExpiredOutput } from "./output.ts";
+import type { CheckTimerState, PersistedStatus } from "./persisted-status.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
-import type { PersistedStatus, CheckTimerState } from "./persisted-status.ts";
 
 export type ChecksMachineInput =
   /** Handles the deadlines up to `until`, by default all that have passed. */

@@ -10,7 +10,7 @@ import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { CheckOutcome } from "./checks.ts";
 import { Http2Connection, type Http2Response } from "./http2.ts";
-import { parseDialAddress, failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
+import { failureOutcome, parseDialAddress, type RunDependencies, type RunLimits, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and ends a handshake of TLS. */
 export async function runSecureTcp(

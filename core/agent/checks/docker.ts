@@ -8,8 +8,8 @@ import type { HttpClientRequest, HttpClientResponse } from "../../ports/mod.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { tailOutput, scriptOutput } from "./output.ts";
-import { statusOfExitCode, failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
+import { scriptOutput, tailOutput } from "./output.ts";
+import { failureOutcome, type RunDependencies, type RunLimits, statusOfExitCode, unsupportedOutcome } from "./runs.ts";
 
 const usualHost = "unix:///var/run/docker.sock";
 /** Docker's own answers are short. */

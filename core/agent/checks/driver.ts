@@ -2,41 +2,42 @@
  * Runs the agent's checks: it does the I/O of `ChecksMachine` (checks.ts) over HTTP, streams,
  * datagrams and processes.
  */
-import { missedDeadlineCutoff } from "../../ports/clock.ts";
-import { CancelSource } from "../../time/cancel-source.ts";
+
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
 import {
-  aliasOutcome,
-  type AliasTarget,
   type AliasInput,
-  type WatchNode,
+  type AliasTarget,
+  aliasOutcome,
+  certainCheckOutcome,
   type LocalStateInput,
   RemoteAlias,
-  certainCheckOutcome,
+  type WatchNode,
 } from "./alias.ts";
-import { truncateOutput, timedOutOutput } from "./output.ts";
-import { intervalMin, outputLimit, planCheck } from "./plan.ts";
-import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
-import { OnDemandRuns } from "./on-demand.ts";
-import { runDocker } from "./docker.ts";
-import { runOsService } from "./os-service.ts";
-import { runHttp, type RunLimits, type RunDependencies, runScript, runTcp } from "./runs.ts";
-import { PersistedStatuses } from "./persisted-status.ts";
 import {
-  type ChecksMachineInput,
   type CheckOutcome,
-  type CheckRunStats,
   type CheckResult,
   type CheckRunRequest,
+  type CheckRunStats,
   ChecksMachine,
+  type ChecksMachineInput,
 } from "./checks.ts";
-import { NameMap, sameName } from "../../types/names.ts";
+import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
+import { runDocker } from "./docker.ts";
+import { OnDemandRuns } from "./on-demand.ts";
+import { runOsService } from "./os-service.ts";
+import { timedOutOutput, truncateOutput } from "./output.ts";
+import { PersistedStatuses } from "./persisted-status.ts";
+import { intervalMin, outputLimit, planCheck } from "./plan.ts";
+import { type RunDependencies, type RunLimits, runHttp, runScript, runTcp } from "./runs.ts";
 
 export interface ChecksDriverOptions extends RunDependencies {
   readonly random: Random;

@@ -3,7 +3,7 @@ import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { text } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { failureOutcome, type RunLimits, type RunDependencies, unsupportedOutcome } from "./runs.ts";
+import { failureOutcome, type RunDependencies, type RunLimits, unsupportedOutcome } from "./runs.ts";
 
 /** launchd prints many lines after the state, and only the end of an output is kept. */
 const outputBytesMax = 256 * 1024;

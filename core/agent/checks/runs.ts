@@ -1,16 +1,17 @@
 /** One run of a check through a port, with its result in Consul's words. A run never rejects. */
-import { redactUrl } from "../../go/http-url.ts";
+
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
-import type { Address } from "../../ports/net.ts";
+import { redactUrl } from "../../go/http-url.ts";
+import { splitHostPort } from "../../go/ip.ts";
 import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
+import type { Address } from "../../ports/net.ts";
 import { text, utf8 } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { tailOutput, scriptOutput, timedOutOutput } from "./output.ts";
 import type { CheckOutcome } from "./checks.ts";
-import { splitHostPort } from "../../go/ip.ts";
+import { scriptOutput, tailOutput, timedOutOutput } from "./output.ts";
 
 export interface RunDependencies {
   readonly clock: Clock;

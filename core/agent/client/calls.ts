@@ -14,17 +14,17 @@
  */
 import type { ReadMeta } from "../../api/store.ts";
 import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
+import type { ValueReader } from "../../codec/value-stream.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
-import { type ReadBody, readStreamedReplies, readDecodedBody } from "../../rpc/codec.ts";
+import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, dialPrefix, messageOf, noKnownServersMessage, noLeader, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { isCurrent, type MonitoredRead, type ServerMonitor } from "./server-monitor.ts";
-import type { ValueReader } from "../../codec/value-stream.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;

@@ -8,26 +8,26 @@
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
-import type { Role, RoleOptions } from "../role.ts";
+import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteSnapshotApi } from "../../archive/remote.ts";
+import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
+import { argsOf } from "../../endpoints/dispatch/method.ts";
+import { leaderCall } from "../../endpoints/status.ts";
+import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
+import { dialPrerequisites, leadershipTransfers } from "../../plugin/server.ts";
 import type { Logger, Streams } from "../../ports/mod.ts";
+import { withSourceAddress } from "../../ports/streams.ts";
+import { callOnce } from "../../rpc/client.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
-import { Members } from "../members/members.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
+import { Members } from "../members/members.ts";
+import type { Role, RoleOptions } from "../role.ts";
 import { ClientCluster } from "./cluster.ts";
 import { ClientRpcStack } from "./servers.ts";
-import { argsOf } from "../../endpoints/dispatch/method.ts";
-import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
-import { dialPrerequisites, leadershipTransfers } from "../../plugin/server.ts";
-import { callOnce } from "../../rpc/client.ts";
-import { getAutopilotConfigCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
-import { leaderCall } from "../../endpoints/status.ts";
-import type { InternalClusterApi } from "../../api/cluster.ts";
-import { withSourceAddress } from "../../ports/streams.ts";
 
 export class Client implements Role {
   readonly acl: AclApi;

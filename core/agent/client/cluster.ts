@@ -8,19 +8,19 @@
  * Only servers know the leader and the datacenters. The client asks them now and then, and answers
  * with what they said last.
  */
-import type { Member, InternalClusterApi } from "../../api/cluster.ts";
+import type { InternalClusterApi, Member } from "../../api/cluster.ts";
+import type { WriteOptions } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { datacentersCall } from "../../endpoints/catalog.ts";
+import { datacenterCoordinatesCall } from "../../endpoints/coordinate.ts";
+import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
+import { leaderCall, peersCall } from "../../endpoints/status.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { ClientRpcStack } from "./servers.ts";
-import { datacentersCall } from "../../endpoints/catalog.ts";
-import { datacenterCoordinatesCall } from "../../endpoints/coordinate.ts";
-import type { WriteOptions } from "../../api/store.ts";
-import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
-import { leaderCall, peersCall } from "../../endpoints/status.ts";
 
 export interface ClientClusterOptions {
   readonly clock: Clock;

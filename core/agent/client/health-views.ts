@@ -12,13 +12,15 @@
  * server as if there were no views. So errors and retries have only one implementation. The view
  * then passes to stale-views.ts, for reads that accept its last state if no server responds.
  */
+
+import { tokenScopedCacheKey } from "../../api/read-key.ts";
 import {
   type BlockingOptions,
+  type CachedResult,
+  effectiveWait,
   type ReadMeta,
   type ReadOptions,
-  type CachedResult,
   type SharedRead,
-  effectiveWait,
 } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../catalog/model/records.ts";
@@ -27,8 +29,8 @@ import type { Value } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Call } from "../../endpoints/dispatch/method.ts";
 import {
-  decodeEvents,
   type CloseReason,
+  decodeEvents,
   encodeSubscriptionKey,
   healthQueryForSubscription,
   readAllPermissionsKey,
@@ -38,25 +40,24 @@ import {
   subscribeMethod,
 } from "../../endpoints/subscribe.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
+import { type Random, randomBetween } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { SharedTurns } from "../../time/turns.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
+import { copyOfText } from "../../types/bytes.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import type { Steps } from "../../types/steps.ts";
 import { cacheKeyLengthMax } from "../../types/work-limits.ts";
+import { SharedResponses } from "../acl/shared-responses.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { MaterializedView, estimatedBytesPerInstance } from "./materialized-view.ts";
+import { estimatedBytesPerInstance, MaterializedView } from "./materialized-view.ts";
 import { StaleViews, type StaleViewsOptions } from "./stale-views.ts";
-import { SharedResponses } from "../acl/shared-responses.ts";
-import { tokenScopedCacheKey } from "../../api/read-key.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import { isViewQuery, mayServeFromView, maySkipIndexConfirmation } from "./view-policy.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
-import { copyOfText } from "../../types/bytes.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthRequest = SharedRead<"checkedInstances", object>;

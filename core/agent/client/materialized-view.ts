@@ -5,6 +5,7 @@
  * and their records would fill the heap.
  */
 import type { ReadMeta } from "../../api/store.ts";
+import { markMemoizable } from "../../catalog/model/memoize-by-row.ts";
 import type { CheckServiceNode } from "../../catalog/model/records.ts";
 import { internCheckFields, internServiceFields } from "../../catalog/model/shared-fields.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
@@ -14,7 +15,6 @@ import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import { markMemoizable } from "../../catalog/model/memoize-by-row.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;

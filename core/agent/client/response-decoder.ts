@@ -8,22 +8,23 @@
  * If a list is rendered while it arrives, only the encoded response is kept in memory. If that is
  * too large, the list is read again and streamed (core/api/large-results.ts).
  */
-import type { QueryResults, Query, QueryKind } from "../../catalog/model/queries.ts";
+
+import { encodeAsRead } from "../../api/large-results.ts";
+import { type CachedResult, type ReadMeta, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
+import type { Query, QueryKind, QueryResults } from "../../catalog/model/queries.ts";
 import { ByteBudget, ByteReservation } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
-import { encodeAsRead } from "../../api/large-results.ts";
-import { type ReadMeta, type CachedResult, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import type { ListCall } from "../../endpoints/dispatch/method.ts";
+import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
+import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { responseBodyBytesMax, type ReadBody, readDecodedBody } from "../../rpc/codec.ts";
+import { type ReadBody, readDecodedBody, responseBodyBytesMax } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
 import { receiveStreamed } from "../../rpc/streamed-body.ts";
-import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
-import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
-import { AgentError, assert } from "../../types/errors.ts";
 import { inTurns, Turns } from "../../time/turns.ts";
+import { AgentError, assert } from "../../types/errors.ts";
 
 /** Answers up to this size are short. Decoding and encoding them takes a few milliseconds. */
 const shortBytesMax = 256 * 1024;

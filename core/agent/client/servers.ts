@@ -2,19 +2,20 @@
  * Everything that a client agent needs to reach its servers: the list of servers from gossip,
  * connections, calls, and the store on top of them.
  */
-import { pauseAwareClock } from "../../ports/clock.ts";
+
 import type { AgentConfig } from "../../config/config.ts";
 import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
+import { pauseAwareClock } from "../../ports/clock.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
-import { withTimeout } from "../../time/with-timeout.ts";
 import { RpcClient } from "../../rpc/client.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { ClientStore, type ClientStoreOptions } from "./store.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 import { isCurrent, ServerMonitor } from "./server-monitor.ts";
+import { ClientStore, type ClientStoreOptions } from "./store.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
   readonly streams: Streams;

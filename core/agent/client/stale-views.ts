@@ -14,7 +14,7 @@
  */
 import { anonymousToken } from "../../acl/acl.ts";
 import { tokenScopedCacheKey } from "../../api/read-key.ts";
-import type { ReadMeta, CachedResult, SharedRead } from "../../api/store.ts";
+import type { CachedResult, ReadMeta, SharedRead } from "../../api/store.ts";
 import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { QueryKind, QueryOf } from "../../catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../catalog/model/records.ts";
@@ -22,16 +22,16 @@ import { selectInstances } from "../../catalog/query/instances.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { type Clock, pause, type Timer } from "../../ports/clock.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
+import { type Random, randomBetween } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { inTurns } from "../../time/turns.ts";
+import { isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { Steps } from "../../types/steps.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isServerOutageError } from "../../types/errors.ts";
 import { isRemoteDatacenterOutage, noServersError } from "./calls.ts";
-import { MaterializedView, estimatedBytesPerInstance, type ViewMemory } from "./materialized-view.ts";
+import { estimatedBytesPerInstance, MaterializedView, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;
 type HealthQuery = QueryOf<"checkedInstances">;

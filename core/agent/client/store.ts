@@ -9,13 +9,13 @@
  * datacenters.
  */
 import { isUnknownTokenError } from "../../acl/denial.ts";
-import { tokenScopedCacheKey, readCacheKey } from "../../api/read-key.ts";
+import { readCacheKey, tokenScopedCacheKey } from "../../api/read-key.ts";
 import type {
   BlockingOptions,
+  CachedResult,
   Consistency,
   ReadMeta,
   ReadOptions,
-  CachedResult,
   SharedRead,
   StoreApi,
   StreamOptions,
@@ -23,31 +23,31 @@ import type {
 } from "../../api/store.ts";
 import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
-import type { QueryResults, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
+import type { FilterAndSortOptions, Query, QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
-import { fireEventCall } from "../../endpoints/internal.ts";
 import { argsOf, type Call, type ListCall } from "../../endpoints/dispatch/method.ts";
-import { rpcCallsForCommand, readMethodOf } from "../../endpoints/methods.ts";
-import { encodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import type { ReadMethod } from "../../endpoints/dispatch/read-method.ts";
+import { fireEventCall } from "../../endpoints/internal.ts";
+import { readMethodOf, rpcCallsForCommand } from "../../endpoints/methods.ts";
 import { renewSessionCall } from "../../endpoints/session.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
+import { encodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import type { Clock } from "../../ports/clock.ts";
+import type { Random } from "../../ports/random.ts";
 import type { ReadBody } from "../../rpc/codec.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
+import { jitterMax } from "../../time/waiters.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, hasErrorCode, shuttingDown } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { ResponseDecoder } from "./response-decoder.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";
-import { CoalescedWatches } from "./watches.ts";
 import { HealthViews, type HealthViewsOptions } from "./health-views.ts";
-import type { Random } from "../../ports/random.ts";
-import { jitterMax } from "../../time/waiters.ts";
+import { ResponseDecoder } from "./response-decoder.ts";
+import { CoalescedWatches } from "./watches.ts";
 
 export interface ClientStoreOptions extends Pick<HealthViewsOptions, "cacheBudget"> {
   readonly calls: ServerCalls;

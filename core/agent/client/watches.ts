@@ -16,13 +16,14 @@
  *
  * Invariant: every entry has at least one waiter.
  */
+
+import { type BlockingOptions, type CachedResult, effectiveWait, type SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import { type BlockingOptions, type CachedResult, type SharedRead, effectiveWait } from "../../api/store.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
+import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 
 type Request = SharedRead<QueryKind, object>;
 

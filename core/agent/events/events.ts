@@ -12,17 +12,18 @@
  *
  * Invariant: `list` holds at most `eventsMax` events, oldest first.
  */
-import type { AgentConfig } from "../../config/config.ts";
-import { Malformed } from "../../codec/msgpack.ts";
+
 import { type EventsApi, type EventToFire, remoteExecEvent, type UserEvent } from "../../api/events.ts";
 import type { LocalApi } from "../../api/local.ts";
-import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
+import { Malformed } from "../../codec/msgpack.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
+import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
+import { SerialQueue } from "../../time/turns.ts";
+import { userEventFilterBudget } from "../../types/budget.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
-import { userEventFilterBudget } from "../../types/budget.ts";
-import { SerialQueue } from "../../time/turns.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {

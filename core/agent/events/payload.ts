@@ -2,9 +2,10 @@
  * A user event as it travels: a MessagePack map in the payload of a Serf user event named
  * `consul:event:NAME`. Fields without a value are left out (Consul 1.8, user_event.go).
  */
+
+import type { UserEvent } from "../../api/events.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode, Malformed } from "../../codec/msgpack.ts";
-import type { UserEvent } from "../../api/events.ts";
 import type { Bytes } from "../../types/bytes.ts";
 
 /**

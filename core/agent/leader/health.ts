@@ -7,15 +7,16 @@
  * The failure tolerance is the number of healthy voters above a majority. So many may still be
  * lost.
  */
+
+import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";
+import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";
 import type { RaftStats } from "../../endpoints/status.ts";
-import type { Member } from "../../api/cluster.ts";
 import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
-import { majority } from "../../raft/quorum.ts";
 import type { RaftServer } from "../../raft/messages.ts";
+import { majority } from "../../raft/quorum.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
 import { serverOf } from "../members/servers.ts";

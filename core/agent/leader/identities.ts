@@ -11,18 +11,18 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../catalog/model/commands.ts";
-import { networkSegmentMetaKey, type NodeRecord } from "../../catalog/model/records.ts";
+import { type NodeRecord, networkSegmentMetaKey } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { formatIp, parseIp } from "../../go/ip.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
+import { foldCase, sameName } from "../../types/names.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { standaloneMember } from "../members/tags.ts";
 import { isFollowerUnreachable } from "./autopilot.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { foldCase, sameName } from "../../types/names.ts";
 
 export interface NodeIdentityGuardOptions {
   readonly clock: Clock;

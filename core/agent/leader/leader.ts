@@ -23,6 +23,7 @@ import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { BarrierCommand, Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import type { LeaderRoutine } from "../../plugin/server.ts";
 import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -36,7 +37,6 @@ import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { SessionExpiry } from "./sessions.ts";
 import { TombstoneGc } from "./tombstones.ts";
-import type { LeaderRoutine } from "../../plugin/server.ts";
 
 /** The delay after a failed attempt to establish leadership. */
 const establishAgain: Millis = 5000;

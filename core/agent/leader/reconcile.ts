@@ -21,8 +21,8 @@ import { serfHealth } from "../../catalog/model/check-ids.ts";
 import {
   type CheckFields,
   type CheckStatus,
-  networkSegmentMetaKey,
   type NodeRecord,
+  networkSegmentMetaKey,
   type ServiceFields,
 } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -31,12 +31,12 @@ import { omit } from "../../schema/table.ts";
 import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
+import { foldCase, sameName } from "../../types/names.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember, startTag } from "../members/tags.ts";
-import { type NodeIdentityGuard, isSameHost } from "./identities.ts";
+import { isSameHost, type NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import { foldCase, sameName } from "../../types/names.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */

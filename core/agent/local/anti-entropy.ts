@@ -21,26 +21,26 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
+import { catalogSyncTokenOf, type LocalCheck, type LocalService } from "../../api/local.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { maintenanceIdOf, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command } from "../../catalog/model/commands.ts";
+import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../catalog/model/record-tables.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
-import type { StringMap } from "../../types/json.ts";
-import { type LocalCheck, type LocalService, catalogSyncTokenOf } from "../../api/local.ts";
 import { runInMicrotask } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
+import { propertyNamesWhere, recordEqualityFor } from "../../schema/table.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, hasErrorCode, messageOf, noKnownServersMessage, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { StringMap } from "../../types/json.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
-import { NameMap, sameName } from "../../types/names.ts";
-import { recordEqualityFor, propertyNamesWhere } from "../../schema/table.ts";
-import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../catalog/model/record-tables.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;

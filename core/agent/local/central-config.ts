@@ -8,13 +8,13 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { CacheApi } from "../../api/cache.ts";
-import { type RegistrationTokenSource, catalogSyncTokenOf } from "../../api/local.ts";
+import { catalogSyncTokenOf, type RegistrationTokenSource } from "../../api/local.ts";
 import type { QueryOf } from "../../catalog/model/queries.ts";
 import type { ServiceFields } from "../../catalog/model/records.ts";
 import {
-  serviceDefaultsNameOf,
-  serviceConfigRequestOf,
   type ServiceConfig,
+  serviceConfigRequestOf,
+  serviceDefaultsNameOf,
   withServiceConfig,
 } from "../../connect/service-config.ts";
 import { pause } from "../../ports/clock.ts";
@@ -24,8 +24,8 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
-import type { LocalState, ServiceDefaultsMerger } from "./local.ts";
 import type { PersistedServiceDefaults } from "./file-formats.ts";
+import type { LocalState, ServiceDefaultsMerger } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */

@@ -2,18 +2,19 @@
  * Turns a definition, as a person wrote it, into the catalog's record, with the defaults of Consul
  * 1.8. Also decides which definitions this agent refuses.
  */
-import { reportedCheckType } from "../../config/definitions/check-kind.ts";
+
+import type { LocalService } from "../../api/local.ts";
 import { defaultPort } from "../../catalog/model/ports.ts";
+import { serviceColumns } from "../../catalog/model/record-tables.ts";
 import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { reportedCheckType } from "../../config/definitions/check-kind.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { formatDuration } from "../../go/duration.ts";
+import { omit } from "../../schema/table.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
-import type { LocalService } from "../../api/local.ts";
 import { sameName } from "../../types/names.ts";
-import { omit } from "../../schema/table.ts";
-import { serviceColumns } from "../../catalog/model/record-tables.ts";
 
 /** The properties that a record takes from its definition. The token is not among them. */
 type SharedKey = Exclude<keyof ServiceFields, "service" | "ports">;

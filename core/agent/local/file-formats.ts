@@ -5,9 +5,11 @@
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, type Encodable, encode, Malformed, type TextOrValue, type Value } from "../../codec/msgpack.ts";
-import type { ServiceConfig } from "../../connect/service-config.ts";
 import { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { checkDefinitionTable } from "../../config/definitions/tables.ts";
+import type { ServiceConfig } from "../../connect/service-config.ts";
+import { wireReader } from "../../endpoints/wire/record-codec.ts";
 import {
   decodeCheck,
   decodeService,
@@ -17,12 +19,10 @@ import {
   requireNoPeer,
 } from "../../endpoints/wire/records.ts";
 import { msgpackValueToJson } from "../../endpoints/wire/values.ts";
+import { mapFields, shapeVariant } from "../../schema/table.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
 import { serviceFields } from "./definition.ts";
-import { mapFields, shapeVariant } from "../../schema/table.ts";
-import { checkDefinitionTable } from "../../config/definitions/tables.ts";
-import { wireReader } from "../../endpoints/wire/record-codec.ts";
 
 /** The content of one file. */
 export interface PersistedItem<Item> {

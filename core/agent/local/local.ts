@@ -9,8 +9,9 @@
  * IDs are equal as in the catalog. The maps find an ID in any spelling. The methods take it as
  * `serviceId` and `checkId` return it, because files and timers are kept under that spelling.
  */
-import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
+
 import type { LocalCheck, LocalService } from "../../api/local.ts";
+import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { NameMap } from "../../types/names.ts";

@@ -18,14 +18,14 @@ import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
 import {
   checkFileJson,
-  serviceDefaultsFileJson,
   type PersistedItem,
-  type PersistedTtlState,
   type PersistedServiceDefaults,
+  type PersistedTtlState,
   parseCheckFile,
   parseServiceDefaultsFile,
   parseServiceFile,
   parseTtlStateFile,
+  serviceDefaultsFileJson,
   serviceFileJson,
   ttlStateFileJson,
 } from "./file-formats.ts";

@@ -18,36 +18,36 @@ import {
 } from "../../api/local.ts";
 import { nodeMaintenanceId, serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
+import { sizeOf } from "../../catalog/model/size.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { requireWritable } from "../../config/snapshot-copy.ts";
 import { checkDefinition } from "../../config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../../config/definitions/sidecar.ts";
-import { validateCheckType, validateCheckDefinition, validateServiceDefinition } from "../../config/definitions/validate.ts";
+import { validateCheckDefinition, validateCheckType, validateServiceDefinition } from "../../config/definitions/validate.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
-import { sizeOf } from "../../catalog/model/size.ts";
+import { NameMap, sameName } from "../../types/names.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
+import { truncateOutput } from "../checks/output.ts";
 import type { CentralConfig } from "./central-config.ts";
 import {
-  initialCheckFields,
   checksOf,
-  type SidecarPortUsage,
+  initialCheckFields,
   requireScriptAllowed,
+  type SidecarPortUsage,
   serviceFields,
   sidecarPort,
 } from "./definition.ts";
-import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { PersistedTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
+import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
 import { redactDefinition, redactUrls } from "./shown-definition.ts";
 import { TtlStateWriter } from "./ttl-states.ts";
-import { truncateOutput } from "../checks/output.ts";
-import { NameMap, sameName } from "../../types/names.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;

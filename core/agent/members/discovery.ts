@@ -7,8 +7,9 @@
  *
  * Quiet attempts come four times a second, and no cloud likes to be asked that often.
  */
-import type { AutoJoinSource, AutoJoinResult, AutoJoinSourceFactory } from "../../api/discovery.ts";
+
 import type { InternalClusterApi } from "../../api/cluster.ts";
+import type { AutoJoinResult, AutoJoinSource, AutoJoinSourceFactory } from "../../api/discovery.ts";
 import { isAutoJoinEntry, parseAutoJoinEntry } from "../../config/discovery-text.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";

@@ -11,8 +11,8 @@
  * can be repeated without harm.
  */
 import type { AclApi } from "../../api/acl.ts";
+import type { KeyringApi, KeyringRequest, KeyringResponse } from "../../api/keyring.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
-import type { KeyringResponse, KeyringApi, KeyringRequest } from "../../api/keyring.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { KeySummary } from "../../serf/keys.ts";
 import type { Pool } from "../../serf/pool.ts";

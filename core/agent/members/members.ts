@@ -15,19 +15,19 @@
  * An agent without sockets is its only member, and receives its own user events.
  */
 import {
-  type FailureDetectorReport,
-  type Member,
   emptyFailureDetectorReport,
+  type FailureDetectorReport,
   type InternalClusterApi,
+  type Member,
 } from "../../api/cluster.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { formatMultiError } from "../../go/text.ts";
 import { type Address, type FileStore, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
-import type { MemberEventKind } from "../../serf/members.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
+import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool, PoolEvent, PoolOptions } from "../../serf/pool.ts";
 import { type Bytes, emptyBytes, text, utf8 } from "../../types/bytes.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -36,7 +36,7 @@ import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
 import { type ServerMember, serverOf, serversAmong } from "./servers.ts";
-import { clientTags, standaloneMember, nameInPool, defaultCoordinate, serverTags, startTag } from "./tags.ts";
+import { clientTags, defaultCoordinate, nameInPool, serverTags, standaloneMember, startTag } from "./tags.ts";
 
 /** The prefix of user events' names in the pool. */
 const userEventPrefix = "consul:event:";

@@ -2,11 +2,12 @@
  * Makes one of the agent's pools from its configuration: the datacenter's ("lan"), or that of the
  * servers of all datacenters ("wan").
  */
-import type { StringMap } from "../../types/json.ts";
+
 import type { AgentConfig } from "../../config/config.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { StringMap } from "../../types/json.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
 import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason } from "./servers.ts";
 import { nameInPool } from "./tags.ts";

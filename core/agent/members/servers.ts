@@ -1,7 +1,8 @@
 /** Recognises servers among the members of a pool, by their tags. */
+
+import type { Member } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { inNetworks, parseIp } from "../../go/ip.ts";
-import type { Member } from "../../api/cluster.ts";
 import type { Address } from "../../ports/net.ts";
 import type { SerfConfig } from "../../serf/config.ts";
 import type { NodeId } from "../../types/ids.ts";

@@ -3,8 +3,8 @@
  * so our own release has a tag of its own.
  */
 import type { Member } from "../../api/cluster.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { StringMap } from "../../types/json.ts";
 import { proconsulVersion } from "../../version.ts";
 

@@ -1,21 +1,25 @@
 /** Builds a server's components in dependency order. server.ts starts and connects them. */
-import { pauseAwareClock } from "../../ports/clock.ts";
+
 import { disabledAclApi } from "../../api/acl.ts";
 import type { ClusterHealth } from "../../api/autopilot.ts";
-import type { RoleOptions } from "../role.ts";
 import { Archiver, LocalSnapshotApi } from "../../archive/archive.ts";
 import { SnapshotRouter } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
 import { Peers } from "../../peers/peers.ts";
+import { leaderRoutines } from "../../plugin/server.ts";
+import { pauseAwareClock } from "../../ports/clock.ts";
 import { type Logger, uuid } from "../../ports/mod.ts";
+import { withSourceAddress } from "../../ports/streams.ts";
+import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { Bootstrap } from "../bootstrap/bootstrap.ts";
-import { requireMatchingEventName } from "../events/payload.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
+import { Bootstrap } from "../bootstrap/bootstrap.ts";
+import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
+import { requireMatchingEventName } from "../events/payload.ts";
 import { Autopilot } from "../leader/autopilot.ts";
 import { ClusterHealthMonitor } from "../leader/health.ts";
 import { NodeIdentityGuard } from "../leader/identities.ts";
@@ -23,25 +27,22 @@ import { Leader } from "../leader/leader.ts";
 import { SessionExpiry } from "../leader/sessions.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
+import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { createServerClusterApi } from "./cluster.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";
 import { LagMonitor } from "./lag.ts";
-import { RaftNode } from "./raft/raft-node.ts";
-import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
-import { MemoryBudget } from "./memory-budget.ts";
-import { PeerRequests } from "./peer-requests.ts";
-import { behindLeaderError } from "./read-barrier.ts";
-import { StateMachine } from "./raft/fsm.ts";
-import { ServerStore, createQueryCache } from "./store.ts";
-import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
-import { leaderRoutines } from "../../plugin/server.ts";
-import { withSourceAddress } from "../../ports/streams.ts";
-import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
-import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import type { createRpcListener } from "./listener.ts";
+import { MemoryBudget } from "./memory-budget.ts";
+import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
+import { PeerRequests } from "./peer-requests.ts";
+import { StateMachine } from "./raft/fsm.ts";
+import { RaftNode } from "./raft/raft-node.ts";
+import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
+import { behindLeaderError } from "./read-barrier.ts";
+import { createQueryCache, ServerStore } from "./store.ts";
 
 /** The parts with which a server talks to other agents. A bundle for the edge has none of them. */
 export interface ServerNetwork {

@@ -13,14 +13,14 @@ import type { ReadOptions, WriteOptions } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { getAutopilotConfigCall, clusterHealthCall, configureAutopilotCall } from "../../endpoints/autopilot.ts";
+import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
 import { rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
 import type { PeerCalls } from "./peer-calls.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface AutopilotOperationsOptions {

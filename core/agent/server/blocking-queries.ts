@@ -16,20 +16,21 @@
  *
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
+
+import { type BlockingOptions, type CachedResult, type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { isFound, type QueryResults, type Query, type QueryKind, type QueryOf, type Topic } from "../../catalog/model/queries.ts";
+import { isFound, type Query, type QueryKind, type QueryOf, type QueryResults, type Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
-import { withFilteredFlag, type BlockingOptions, type ReadMeta, type CachedResult, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
-import { type AgentError, shuttingDown } from "../../types/errors.ts";
-import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { WatchMemory } from "../../time/transfer.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
+import { type AgentError, shuttingDown } from "../../types/errors.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import { LruCache } from "../../types/lru-cache.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
 import { ResultStreams } from "./result-streams.ts";
-import { LruCache } from "../../types/lru-cache.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 
 /** How many encoded responses are kept, and how many bytes they may have together. */
 const renderedMaxDefault = 20_000;

@@ -2,7 +2,7 @@
  * A server's view of its cluster. Gossip knows the members, Raft knows the leader, and the
  * WAN pool knows the other datacenters.
  */
-import type { RaftPeer, InternalClusterApi } from "../../api/cluster.ts";
+import type { InternalClusterApi, RaftPeer } from "../../api/cluster.ts";
 import type { ReadOptions } from "../../api/store.ts";
 import { clusterHealthCall } from "../../endpoints/autopilot.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
@@ -12,8 +12,8 @@ import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { NodeIdentityGuard } from "../leader/identities.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
 import type { PeerCalls } from "./peer-calls.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
 
 export interface ClusterOptions {

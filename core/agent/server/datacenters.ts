@@ -12,28 +12,29 @@
  * reachable` until one comes back. So requests to a datacenter that is cut off fail at once, and
  * not after a timeout. (Consul 1.8, agent/router, takes a few minutes longer.)
  */
-import type { Coordinate } from "../../types/coordinate.ts";
+
+import type { SnapshotApi } from "../../api/archive.ts";
+import type { DatacenterCoordinates, Member } from "../../api/cluster.ts";
+import type { KeyringRequest, KeyringResponse } from "../../api/keyring.ts";
+import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { DatacenterCoordinates, Member } from "../../api/cluster.ts";
-import type { SnapshotApi } from "../../api/archive.ts";
-import type { KeyringResponse, KeyringRequest } from "../../api/keyring.ts";
 import { decodeKeyringResponses, encodeKeyringRequest } from "../../endpoints/keyring.ts";
+import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
+import type { Compression } from "../../ports/compression.ts";
 import type { Clock, Logger, Random } from "../../ports/mod.ts";
 import { receiveStreamed, StreamedBody } from "../../rpc/streamed-body.ts";
-import { singleTurnBytesMax } from "../../types/work-limits.ts";
-import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
 import { distance } from "../../serf/coordinates.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool } from "../../serf/pool.ts";
 import type { Cancel } from "../../types/cancel.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { singleTurnBytesMax } from "../../types/work-limits.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
-import { type ClientStore, blockingCallTimeout } from "../client/store.ts";
-import type { Compression } from "../../ports/compression.ts";
-import { RemoteSnapshotApi } from "../../archive/remote.ts";
+import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";
 
 export interface DatacenterRouterOptions {

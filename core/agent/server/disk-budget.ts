@@ -24,7 +24,7 @@ import type { Command } from "../../catalog/model/commands.ts";
 import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import type { DiskSpace, Storage } from "../../ports/storage.ts";
 import { majority } from "../../raft/quorum.ts";
-import { type SmallDisk, logSharesMax } from "../../raft/snapshots.ts";
+import { logSharesMax, type SmallDisk } from "../../raft/snapshots.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";

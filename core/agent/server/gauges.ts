@@ -8,8 +8,8 @@ import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import type { Members } from "../members/members.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
 import type { QueryCache } from "./blocking-queries.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 
 export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;

@@ -16,8 +16,8 @@
  * that a majority announces: a server that lagged behind may have accepted an outdated one.
  */
 import type { Archiver } from "../../archive/archive.ts";
-import { openArchive, dryRunRestore, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import { archiveBytesMax, readArchive } from "../../archive/format.ts";
+import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";

@@ -8,8 +8,8 @@
  * back.
  */
 import type { Member } from "../../api/cluster.ts";
-import { majority } from "../../raft/quorum.ts";
 import type { RaftServer } from "../../raft/messages.ts";
+import { majority } from "../../raft/quorum.ts";
 import type { NodeId } from "../../types/ids.ts";
 import { serversAmong } from "../members/servers.ts";
 

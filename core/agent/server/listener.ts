@@ -10,8 +10,10 @@ import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
+import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
+import { Fields } from "../../codec/fields.ts";
 import { type AgentConfig, clientConnectionLimit } from "../../config/config.ts";
 import { withDatacenterForwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
@@ -21,10 +23,8 @@ import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { DatacenterRouter } from "./datacenters.ts";
-import { Fields } from "../../codec/fields.ts";
-import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import type { DatacenterRouter } from "./datacenters.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
 
 export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "lag" | "aclStore"> {

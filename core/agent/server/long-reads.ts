@@ -12,16 +12,17 @@
  * Jobs that are shorter than a turn share a pause. The next job then shows all writes since. A
  * request for the current state does not wait for that pause.
  */
+
+import { type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { isFound, resultFromItems, type StreamedEvaluation, type QueryKind } from "../../catalog/model/queries.ts";
+import { isFound, type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
-import { withFilteredFlag, type ReadMeta, type SharedRead } from "../../api/store.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
+import { delayedCancel } from "../../time/delayed-cancel.ts";
+import { inTurns, Turns } from "../../time/turns.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { delayedCancel } from "../../time/delayed-cancel.ts";
-import { inTurns, Turns } from "../../time/turns.ts";
 import type { Steps } from "../../types/steps.ts";
 import { turnMax } from "../../types/work-limits.ts";
 

@@ -13,10 +13,10 @@ import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
+import type { CacheBudget } from "../../types/cache-budget.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 import { BudgetLog, inMebibytes, limitRetention, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;

@@ -13,14 +13,15 @@
  * Requests come from the network, so anything else is refused. Later versions may add kinds and
  * fields, but never change the meaning of one.
  */
+
+import type { CommandResult } from "../../catalog/model/commands.ts";
 import { encode, tryDecode } from "../../codec/cbor.ts";
+import type { Peers } from "../../peers/peers.ts";
 import { serversMax } from "../../raft/membership.ts";
 import { pieceBytesMax } from "../../raft/pieces.ts";
-import type { Peers } from "../../peers/peers.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { rejected } from "../../types/errors.ts";
 import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
-import type { CommandResult } from "../../catalog/model/commands.ts";
 
 export type ServerRequest =
   /** Writes an encoded command of the catalog. The answer is its {@link WireResult}. */

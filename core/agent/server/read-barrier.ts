@@ -17,10 +17,10 @@ import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
 import { asNonNegativeInteger, type LogIndex, type Millis } from "../../types/ids.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import type { PeerRequests } from "./peer-requests.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 
 /** How long the leader may take to answer. A shorter `rpc_hold_timeout` does not shorten this. */

@@ -10,31 +10,31 @@
  */
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
-import type { Member, InternalClusterApi } from "../../api/cluster.ts";
-import type { Role, RoleOptions } from "../role.ts";
+import type { InternalClusterApi, Member } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
+import { encode } from "../../codec/cbor.ts";
 import { formatIp, parseSocketIp } from "../../go/ip.ts";
 import type { ServerSelfReport } from "../../peers/handshake.ts";
 import type { CandidateAddresses } from "../../peers/locator.ts";
+import type { ServerContext } from "../../plugin/rpc.ts";
+import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
 import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
+import type { RpcServer } from "../../rpc/server.ts";
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { badRequest, messageOf, noLeader, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
+import type { Role, RoleOptions } from "../role.ts";
+import { assembleServer, type ServerComponents, type ServerNetwork } from "./assemble.ts";
 import type { AutopilotOperations } from "./autopilot.ts";
 import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
-import { serverStats } from "./stats.ts";
-import type { ServerContext } from "../../plugin/rpc.ts";
-import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
-import type { RpcServer } from "../../rpc/server.ts";
-import { ServerRpc } from "./rpc.ts";
-import { assembleServer, type ServerComponents, type ServerNetwork } from "./assemble.ts";
-import { encode } from "../../codec/cbor.ts";
 import { decodeRequest } from "./peer-requests.ts";
+import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
+import { serverStats } from "./stats.ts";
 
 export class Server implements Role {
   readonly acl: AclApi;

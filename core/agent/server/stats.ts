@@ -1,4 +1,6 @@
 /** The groups that a server adds to `consul info`. Every value is a text. */
+
+import type { ClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { RaftStatus } from "../../raft/status.ts";
 import type { StringMap } from "../../types/json.ts";
@@ -7,7 +9,6 @@ import type { Members } from "../members/members.ts";
 import type { LagMonitor } from "./lag.ts";
 import { capitalize } from "./raft/election-log.ts";
 import { describeServers, type RaftNode } from "./raft/raft-node.ts";
-import type { ClusterApi } from "../../api/cluster.ts";
 
 export interface ServerStatsOptions {
   readonly config: AgentConfig;

@@ -7,50 +7,51 @@
  *   read  ──fresh enough? (read-barrier.ts)──► blocking-queries.ts, or one evaluation
  *   for another datacenter: asks one of its servers (datacenters.ts)
  */
-import { routeGlobalWrite } from "../../api/remote-datacenter.ts";
+
 import { readCacheKey } from "../../api/read-key.ts";
+import { routeGlobalWrite } from "../../api/remote-datacenter.ts";
 import {
-  withFilteredFlag,
   type BlockingOptions,
-  type FilteredCatalog,
+  type CachedResult,
   type Consistency,
+  type FilteredCatalog,
   type ReadMeta,
   type ReadOptions,
-  type CachedResult,
   type SharedRead,
   type StoreApi,
   type WriteOptions,
+  withFilteredFlag,
 } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import {
-  resultFromItems,
-  type QueryResults,
-  type ResultItemOf,
   type Query,
   type QueryKind,
   type QueryOf,
+  type QueryResults,
+  type ResultItemOf,
+  resultFromItems,
 } from "../../catalog/model/queries.ts";
 import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import type { QueryPrerequisite } from "../../plugin/server.ts";
 import type { Clock } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, noLeader, unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
-import { ReadBarrier, readTimeout } from "./read-barrier.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
-import { WriteReceiver, WriteSender } from "./large-writes.ts";
+import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
+import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { fromWireResult, type PeerRequests, type ServerRequest, toWireResult } from "./peer-requests.ts";
-import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { encodeCommand } from "./raft/fsm.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
-import type { QueryPrerequisite } from "../../plugin/server.ts";
+import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;

@@ -1,13 +1,13 @@
 /** Health checks in the catalog: of a node, or of one service on it. */
 import type { LogIndex } from "../../types/ids.ts";
-import type { CheckFields, CheckRecord, LeaderTime } from "../model/records.ts";
+import { CommandRejected, missingNodeMessage, missingServiceMessage } from "../model/command-rejected.ts";
 import { sameCheck } from "../model/equal.ts";
-import { invalidateCheck } from "../tables/invalidation.ts";
-import { missingNodeMessage, missingServiceMessage, CommandRejected } from "../model/command-rejected.ts";
+import type { CheckFields, CheckRecord, LeaderTime } from "../model/records.ts";
 import { internCheckFields } from "../model/shared-fields.ts";
-import { endSessionsOfCheck } from "./sessions.ts";
+import { invalidateCheck } from "../tables/invalidation.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
+import { endSessionsOfCheck } from "./sessions.ts";
 
 /**
  * Registers or updates a check. It copies the current name and tags of its service. A later change

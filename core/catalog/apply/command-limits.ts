@@ -6,13 +6,13 @@
  */
 import { validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
-import { checksPerRegistrationMax, checkKeyNamesTotalLengthMax, cascadedDeletesPerTxnMax } from "../../types/work-limits.ts";
+import { cascadedDeletesPerTxnMax, checkKeyNamesTotalLengthMax, checksPerRegistrationMax } from "../../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
-import { findNodeById } from "./nodes.ts";
-import { sessionsInvalidatedBy } from "./split.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
+import { findNodeById } from "./nodes.ts";
+import { sessionsInvalidatedBy } from "./split.ts";
 import { checkTreeReadLimit, type TxnError } from "./txn.ts";
 
 /** The result of such a command. Undefined for every other command. */

@@ -3,23 +3,23 @@ import { resolveServiceConfig } from "../../connect/service-config.ts";
 import {
   entryFromIntentions,
   type IntentionsEntry,
-  intentionsKind,
   intentionsFromEntry,
+  intentionsKind,
 } from "../../connect/service-intentions.ts";
 import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, type Steps } from "../../types/steps.ts";
-import { checkConfigEntryGraph, type EntryChange, entryFinder } from "./entry-checks.ts";
-import { invalidateGatewayLinks } from "./gateways.ts";
-import { findIntentionsEntry, putIntentionsEntry } from "./intentions.ts";
 import { compileConfigEntryFilter } from "../filter/entry-fields.ts";
-import { updatedRowIfChanged, evaluationForTopic } from "../tables/plain-table.ts";
-import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation } from "../model/queries.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
+import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type QueryOf, type QueryResults } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { evaluationForTopic, updatedRowIfChanged } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
+import { checkConfigEntryGraph, type EntryChange, entryFinder } from "./entry-checks.ts";
+import { invalidateGatewayLinks } from "./gateways.ts";
+import { findIntentionsEntry, putIntentionsEntry } from "./intentions.ts";
 
 type EntryCommand = ConnectCommandOf<"configEntryPut" | "configEntryDelete">;
 

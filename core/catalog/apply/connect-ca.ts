@@ -2,8 +2,8 @@
 import { trustDomainFor } from "../../connect/spiffe.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { CaFields, CaRecord } from "../model/ca-records.ts";
-import { updatedRowIfChanged, evaluationForTopic } from "../tables/plain-table.ts";
-import type { QueryResults, Evaluation } from "../model/queries.ts";
+import type { Evaluation, QueryResults } from "../model/queries.ts";
+import { evaluationForTopic, updatedRowIfChanged } from "../tables/plain-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 

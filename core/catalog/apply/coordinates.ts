@@ -1,8 +1,9 @@
 /** Network coordinates of nodes, and distances between them (Vivaldi). */
+
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import type { CoordinateEntry } from "../model/queries.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";

@@ -1,18 +1,18 @@
 /** Checks that config entries still fit together after one of them has changed. */
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
-import { type DiscoveryChain, type ConfigEntryLookup, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
+import { type ConfigEntryLookup, type DiscoveryChain, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { gatewayServicesOfEntry, wildcard } from "../../connect/gateways.ts";
-import { needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
-import { type IntentionsEntry, intentionsKind, intentionsFromEntry } from "../../connect/service-intentions.ts";
+import { jwtProvidersOf, needsHttp } from "../../connect/intentions.ts";
+import { type IntentionsEntry, intentionsFromEntry, intentionsKind } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import { AgentError } from "../../types/errors.ts";
 import { deepEqual } from "../../types/same.ts";
 import { chainRevalidationStepsMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
 
 export interface EntryChange {
   readonly before: ConfigEntry | undefined;

@@ -2,7 +2,8 @@
  * The links between gateways and services. They are derived from config entries when they are read,
  * so a wildcard costs a registration nothing.
  */
-import { listedSpelling, NameMap } from "../../types/names.ts";
+
+import type { ConfigEntry } from "../../connect/config-entries.ts";
 import { protocolOf } from "../../connect/discovery-chain.ts";
 import {
   type GatewayKind,
@@ -13,17 +14,17 @@ import {
 } from "../../connect/gateways.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps } from "../../types/steps.ts";
+import { listedSpelling, NameMap } from "../../types/names.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../types/steps.ts";
 import { singleTurnGatewayLinksMax } from "../../types/work-limits.ts";
-import { entryFinder } from "./entry-checks.ts";
-import { nonZeroIndex, type DeferredEvaluation, type Topic } from "../model/queries.ts";
-import type { ServiceRecord } from "../model/records.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
+import { type DeferredEvaluation, nonZeroIndex, type Topic } from "../model/queries.ts";
+import type { ServiceRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import type { ConfigEntry } from "../../connect/config-entries.ts";
+import { entryFinder } from "./entry-checks.ts";
 
 /** Ordered by service and port. */
 export function gatewayServices(

@@ -2,16 +2,17 @@
  * Tells the commands that make the state larger from those that a cluster needs while its memory or
  * disk is full. The answer is for the leader alone, and may be outdated when a command is applied.
  */
-import { findEntry } from "./config-entries.ts";
+
 import { toWellFormed } from "../../go/text.ts";
 import { unreachable } from "../../types/errors.ts";
 import { memoryFullCheckOutputMax } from "../../types/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
-import { nodeFromRegistration } from "./nodes.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
 import type { RowLookup } from "../model/rows.ts";
 import { sizeOf } from "../model/size.ts";
 import type { Tables } from "../tables/tables.ts";
+import { findEntry } from "./config-entries.ts";
+import { nodeFromRegistration } from "./nodes.ts";
 
 export function growsState(tables: Tables, rows: RowLookup, command: Command): boolean {
   switch (command.kind) {

@@ -2,36 +2,37 @@
  * Intentions: at most one from a source to a destination. Either all intentions of a
  * destination have an ID, or none has.
  */
+
+import { tooManyIntentionsMessage, validateIntentionsSize } from "../../connect/entry-rules.ts";
 import {
-  type IntentionEnds,
   createIntentionEnd,
   type Intention,
   type IntentionEnd,
+  type IntentionEnds,
   intentionText,
   type Side,
   sameEnd,
 } from "../../connect/intentions.ts";
-import { validateIntentionsSize, tooManyIntentionsMessage } from "../../connect/entry-rules.ts";
 import {
-  entryRaftIndexes,
   entryFromIntentions,
+  entryRaftIndexes,
   entrySourceOf,
   type IntentionsEntry,
-  intentionsKind,
   intentionsFromEntry,
+  intentionsKind,
 } from "../../connect/service-intentions.ts";
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { isZeroValue } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
 import { intentionsPerDestinationMax } from "../../types/work-limits.ts";
-import { updatedRowIfChanged } from "../tables/plain-table.ts";
-import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
-import type { IntentionRecord, ConnectCommandOf } from "../model/connect-records.ts";
+import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
+import type { ConnectCommandOf, IntentionRecord } from "../model/connect-records.ts";
+import { idKey } from "../model/uuid.ts";
 import { intentionKey } from "../tables/connect-tables.ts";
+import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 
 export function findIntention(tables: Tables, id: string): IntentionRecord | undefined {

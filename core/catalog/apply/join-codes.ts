@@ -2,10 +2,11 @@
  * The records of join codes. No query reads them and no topic follows them, so clients of the
  * catalog never notice them.
  */
-import { joinCodesMax, statusOf, tooManyJoinCodesMessage, withJoinCodeUseCounted } from "../model/join-code-records.ts";
+
 import { unreachable } from "../../types/errors.ts";
-import type { JoinCodeCommand } from "../model/commands.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
+import type { JoinCodeCommand } from "../model/commands.ts";
+import { joinCodesMax, statusOf, tooManyJoinCodesMessage, withJoinCodeUseCounted } from "../model/join-code-records.ts";
 import type { Tables } from "../tables/tables.ts";
 
 /** False if a use is denied, or if there is nothing to revoke. */

@@ -8,18 +8,19 @@
  *
  * A write that changes nothing is skipped: the index does not move, and nobody is woken.
  */
+
+import { goQuote } from "../../go/text.ts";
 import { hasOwnSlab } from "../../structures/packed-rows.ts";
-import { equalBytes, type Bytes } from "../../types/bytes.ts";
+import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { goQuote } from "../../go/text.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
 import type { KvOp } from "../model/commands.ts";
 import type { KvRecord, SessionRecord } from "../model/records.ts";
-import { CommandRejected } from "../model/command-rejected.ts";
-import type { Tables } from "../tables/tables.ts";
-import { topics } from "../tables/watch.ts";
 import { idKey, validateLookupId } from "../model/uuid.ts";
 import { withAuthor } from "../tables/authors.ts";
+import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
 
 export type KvWrite = { readonly key: string; readonly value: Bytes; readonly flags: number | bigint };
 

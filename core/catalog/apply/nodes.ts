@@ -9,20 +9,20 @@ import { goQuote } from "../../go/text.ts";
 import { withFields } from "../../types/extended.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { serfHealth } from "../model/check-ids.ts";
-import { deleteCheck, putCheck } from "./checks.ts";
+import { CommandRejected, wrapRejection } from "../model/command-rejected.ts";
 import type { DeregisterCommand, RegisterCommand } from "../model/commands.ts";
 import { sameNode } from "../model/equal.ts";
-import { invalidateNode } from "../tables/invalidation.ts";
 import type { NodeRecord, ServiceFields } from "../model/records.ts";
-import { CommandRejected, wrapRejection } from "../model/command-rejected.ts";
-import { deleteService, putService } from "./services.ts";
-import { endSessionsOfNode } from "./sessions.ts";
+import { idKey, validateUuid } from "../model/uuid.ts";
+import { validateService } from "../model/validate-service.ts";
+import { invalidateNode } from "../tables/invalidation.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { validateUuid, idKey } from "../model/uuid.ts";
-import { validateService } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
+import { deleteCheck, putCheck } from "./checks.ts";
 import { endOutage } from "./outages.ts";
+import { deleteService, putService } from "./services.ts";
+import { endSessionsOfNode } from "./sessions.ts";
 
 export type NodeFields = Omit<NodeRecord, "createIndex" | "modifyIndex">;
 

@@ -1,20 +1,20 @@
 /** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { sameName } from "../../types/names.ts";
 import { preparedQueriesPerSessionMax } from "../../types/work-limits.ts";
-import { updatedRowIfChanged } from "../tables/plain-table.ts";
-import { nonExistentMessage, CommandRejected } from "../model/command-rejected.ts";
+import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
 import {
+  type ConnectCommandOf,
   isNamedOrTemplateQuery,
   type PreparedQuery,
   type PreparedQueryRecord,
-  type ConnectCommandOf,
 } from "../model/connect-records.ts";
+import { idKey, validateLookupId } from "../model/uuid.ts";
+import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey, validateLookupId } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
-import { sameName } from "../../types/names.ts";
 
 /** Returns the ID. */
 export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {

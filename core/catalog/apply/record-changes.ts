@@ -2,16 +2,16 @@
 import { goQuote } from "../../go/text.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { historyPrunedPerLogEntryMax, historyPrefixesMax, historyPrefixLengthMax } from "../../types/work-limits.ts";
-import type { RecordChange, KvHistoryRule } from "../model/changes.ts";
-import type { BarrierCommand } from "../model/commands.ts";
-import { RemovalLog } from "../tables/removal-log.ts";
-import { deletionMarker, isHistoryEnabled, sortByLongestPrefix, versionsMaxOf } from "../tables/kv-history.ts";
-import type { KvRecord } from "../model/records.ts";
+import { historyPrefixesMax, historyPrefixLengthMax, historyPrunedPerLogEntryMax } from "../../types/work-limits.ts";
+import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
+import type { BarrierCommand } from "../model/commands.ts";
+import type { KvRecord } from "../model/records.ts";
 import type { RowLookup } from "../model/rows.ts";
-import type { Tables } from "../tables/tables.ts";
 import { withAuthor } from "../tables/authors.ts";
+import { deletionMarker, isHistoryEnabled, sortByLongestPrefix, versionsMaxOf } from "../tables/kv-history.ts";
+import { RemovalLog } from "../tables/removal-log.ts";
+import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
 /** Called after each command. A command that was undone has left no effects. */

@@ -1,18 +1,19 @@
 /** Services in the catalog: instances, each of them on a node. */
+
+import { propertyNamesWhere } from "../../schema/table.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { deleteCheck } from "./checks.ts";
+import { sameName } from "../../types/names.ts";
+import { CommandRejected, missingNodeMessage } from "../model/command-rejected.ts";
 import { sameService } from "../model/equal.ts";
-import { invalidateService } from "../tables/invalidation.ts";
+import { serviceFieldsShape } from "../model/record-tables.ts";
 import type { ServiceFields, ServiceRecord } from "../model/records.ts";
-import { missingNodeMessage, CommandRejected } from "../model/command-rejected.ts";
 import { internServiceFields } from "../model/shared-fields.ts";
+import { validateMetadata } from "../model/validate-service.ts";
+import { invalidateService } from "../tables/invalidation.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { validateMetadata } from "../model/validate-service.ts";
 import { topics } from "../tables/watch.ts";
-import { sameName } from "../../types/names.ts";
-import { propertyNamesWhere } from "../../schema/table.ts";
-import { serviceFieldsShape } from "../model/record-tables.ts";
+import { deleteCheck } from "./checks.ts";
 import { type Removal, updateOutageOnRemoval } from "./outages.ts";
 
 const optionalKeys = propertyNamesWhere(serviceFieldsShape, (shape) => shape.isSparse || shape.isOptional);

@@ -11,16 +11,16 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
 import { serfHealth } from "../model/check-ids.ts";
+import { CommandRejected, missingNodeMessage } from "../model/command-rejected.ts";
 import type { NewSession } from "../model/commands.ts";
-import { deleteKey, releaseLockOfEndedSession, findSession } from "./kv.ts";
-import { invalidateCheck } from "../tables/invalidation.ts";
-import { deletePreparedQuery } from "./prepared-queries.ts";
 import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
-import { missingNodeMessage, CommandRejected } from "../model/command-rejected.ts";
+import { idKey, validateLookupId } from "../model/uuid.ts";
+import { invalidateCheck } from "../tables/invalidation.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey, validateLookupId } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
+import { deleteKey, findSession, releaseLockOfEndedSession } from "./kv.ts";
+import { deletePreparedQuery } from "./prepared-queries.ts";
 
 export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
   const error = validateLookupId(fields.id);

@@ -10,13 +10,14 @@
  * finds little left to do. A session that has begun to end takes no new locks and cannot be
  * renewed, so nobody relies on those that it still has.
  */
-import { cascadedDeletions } from "./acl.ts";
+
+import { lockReleasesPerLogEntryMax, rowDeletesPerLogEntryMax } from "../../types/work-limits.ts";
 import type { Command, DeregisterCommand } from "../model/commands.ts";
 import type { CheckFields, LeaderTime, SessionRecord } from "../model/records.ts";
-import { lockReleasesPerLogEntryMax, rowDeletesPerLogEntryMax } from "../../types/work-limits.ts";
+import { idKey } from "../model/uuid.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey } from "../model/uuid.ts";
+import { cascadedDeletions } from "./acl.ts";
 import { removesFailedNode } from "./nodes.ts";
 
 const none: readonly never[] = [];

@@ -8,18 +8,18 @@ import { goQuote } from "../../go/text.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { writeTxnTreesMax, type KvTreeLimits } from "../../types/work-limits.ts";
-import { deleteCheck, putCheck } from "./checks.ts";
-import type { TxnOp, TxnResult } from "../model/commands.ts";
-import { deleteKey, deleteKeyCas, deleteTree, lockKey, setKey, setKeyCas, unlockKey } from "./kv.ts";
-import { checkNodeFields, deleteNode, findNodeById, putNode, validateAndDefaultService } from "./nodes.ts";
-import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";
+import { type KvTreeLimits, writeTxnTreesMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import { deleteService, putService } from "./services.ts";
-import { caseInsensitiveKey } from "../tables/table.ts";
-import type { Tables } from "../tables/tables.ts";
+import type { TxnOp, TxnResult } from "../model/commands.ts";
+import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";
 import { validateUuid } from "../model/uuid.ts";
 import { validateService } from "../model/validate-service.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { deleteCheck, putCheck } from "./checks.ts";
+import { deleteKey, deleteKeyCas, deleteTree, lockKey, setKey, setKeyCas, unlockKey } from "./kv.ts";
+import { checkNodeFields, deleteNode, findNodeById, putNode, validateAndDefaultService } from "./nodes.ts";
+import { deleteService, putService } from "./services.ts";
 
 /** The maximum number of operations. Consul 1.8 accepts 64, and since 1.14 it accepts these. */
 export const txnOpsMax = 128;

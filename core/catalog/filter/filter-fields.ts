@@ -1,7 +1,7 @@
 /** The selectors that filter expressions can use for each kind of result, under Consul's names. */
 import { type Intention, precedenceOf } from "../../connect/intentions.ts";
 import { int, list, map, struct, text } from "../../schema/schema.ts";
-import { field, type RecordShape, table, shapeVariant } from "../../schema/table.ts";
+import { field, type RecordShape, shapeVariant, table } from "../../schema/table.ts";
 import { checkRecordShape, nodeRecordShape, serviceFieldsShape } from "../model/record-tables.ts";
 import { flattenNestedFields, nodeInfoNodeShape, serviceNodeShape } from "../model/record-variants.ts";
 import type { CheckServiceNode, NodeInfo, ServiceInstance } from "../model/records.ts";

@@ -8,14 +8,15 @@
  * `Checks.Status != passing` is true when any check is not passing. A key that is missing from a
  * map is unequal to every value, and empty.
  */
-import { goQuote } from "../../go/text.ts";
+
+import { parseBool, parseInt64 } from "../../go/numbers.ts";
 import { compileRegex } from "../../go/regexp.ts";
+import { goQuote } from "../../go/text.ts";
+import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
+import { fieldGetter, type RecordShape } from "../../schema/table.ts";
 import type { StepBudget } from "../../types/budget.ts";
 import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
-import { parseBool, parseInt64 } from "../../go/numbers.ts";
-import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
-import { fieldGetter, type RecordShape } from "../../schema/table.ts";
 
 export type Predicate<Row> = (row: Row) => boolean;
 type Match = Extract<Expression, { readonly kind: "match" }>;

@@ -4,7 +4,7 @@
  * prefix, and those of a Kubernetes namespace a common suffix.
  */
 import { foldCase } from "../../types/names.ts";
-import { rowsBetweenPauses, sortInSteps, type Steps, visitAll } from "../../types/steps.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../types/steps.ts";
 
 interface Keyed {
   readonly name: string;

@@ -5,28 +5,29 @@
  * that every server and every replay arrives at the same state. The proposer puts in everything
  * that depends on them, such as IDs and times.
  */
-import type { JoinCodeDerivedKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
+
 import type { Bytes } from "../../types/bytes.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import type { StringMap } from "../../types/json.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
-import type { Preconditions } from "./rows.ts";
+import type { ConnectCommand } from "./connect-records.ts";
+import type { JoinCodeDerivedKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
 import type {
   AutopilotSettings,
   CheckFields,
+  CheckRecord,
   KvRecord,
   LeaderTime,
-  LockDelay,
   Locality,
+  LockDelay,
   NodeRecord,
   ServiceFields,
   ServiceRecord,
-  CheckRecord,
   SessionRecord,
 } from "./records.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
-import type { ConnectCommand } from "./connect-records.ts";
-import type { StringMap } from "../../types/json.ts";
+import type { Preconditions } from "./rows.ts";
 
 /**
  * How deeply a command may nest. Snapshots and answers contain parts of it at a slightly greater

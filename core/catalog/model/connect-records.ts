@@ -2,7 +2,7 @@
 import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
 import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain.ts";
 import type { GatewayServiceLink } from "../../connect/gateways.ts";
-import type { IntentionEnds, Intention, IntentionEnd, Side } from "../../connect/intentions.ts";
+import type { Intention, IntentionEnd, IntentionEnds, Side } from "../../connect/intentions.ts";
 import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-config.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";

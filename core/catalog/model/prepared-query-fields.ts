@@ -1,8 +1,8 @@
 /** A prepared query under Consul's field names. JSON, the wire and snapshots share them. */
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { JsonObject, StringMap } from "../../types/json.ts";
-import type { Indexed } from "./records.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
+import type { Indexed } from "./records.ts";
 
 type Members = Readonly<Record<string, unknown>>;
 

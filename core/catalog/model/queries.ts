@@ -4,14 +4,18 @@
  * A query is data. So a client agent can send it to a server, equal queries can share one
  * evaluation, and a simulation can record it. definitions.ts says how each one is evaluated.
  */
+
+import type { Coordinate } from "../../types/coordinate.ts";
 import type { EpochMillis, LogIndex } from "../../types/ids.ts";
+import type { StringMap } from "../../types/json.ts";
 import type { Steps } from "../../types/steps.ts";
-import type { AclQueryResults, AclQuery } from "./acl-records.ts";
+import type { AclQuery, AclQueryResults } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, KvHistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
+import type { ConnectQuery, ConnectQueryResults, GatewayLinkRecord, InstanceBehindGateway } from "./connect-records.ts";
 import type {
-  CheckServiceNode,
   CheckRecord,
+  CheckServiceNode,
   CheckStatusSince,
   KvRecord,
   NodeInfo,
@@ -20,9 +24,6 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from "./records.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
-import type { InstanceBehindGateway, GatewayLinkRecord, ConnectQueryResults, ConnectQuery } from "./connect-records.ts";
-import type { StringMap } from "../../types/json.ts";
 
 /** Options of all reads of nodes, services and checks. */
 export interface FilterAndSortOptions {

@@ -5,6 +5,7 @@
 import { proxyShape } from "../../connect/proxy-shape.ts";
 import { millisOfNanoseconds } from "../../go/duration.ts";
 import {
+  addedAfterConsul18,
   anything,
   choice,
   duration,
@@ -13,17 +14,16 @@ import {
   list,
   map,
   millis,
-  addedAfterConsul18,
   pointer,
   type Shape,
-  undefinedIfEmpty,
   struct,
   text,
   time,
   uint,
+  undefinedIfEmpty,
   unfilterable,
 } from "../../schema/schema.ts";
-import { type Columns, field, internalColumn, omitEmpty, table, omit } from "../../schema/table.ts";
+import { type Columns, field, internalColumn, omit, omitEmpty, table } from "../../schema/table.ts";
 import { isRecord } from "../../schema/validate.ts";
 import type { JsonObject } from "../../types/json.ts";
 import type {

@@ -5,8 +5,6 @@
 import { unreachable } from "../../types/errors.ts";
 import type { RecordChange } from "./changes.ts";
 import type { TxnResult } from "./commands.ts";
-import type { CoordinateEntry } from "./queries.ts";
-import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
 import {
   type ConfigEntryRecord,
   type GatewayLinkRecord,
@@ -14,6 +12,8 @@ import {
   isNamedOrTemplateQuery,
   type PreparedQueryRecord,
 } from "./connect-records.ts";
+import type { CoordinateEntry } from "./queries.ts";
+import type { CheckRecord, NodeInfo, NodeRecord, ServiceInstance, ServiceRecord, SessionRecord } from "./records.ts";
 
 const fnvPrime = 16_777_619;
 

@@ -2,8 +2,9 @@
  * Finds single rows as commands do, so that the ACL layer can tell which rows a command would
  * replace.
  */
-import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
+
 import type { IntentionRecord, PreparedQueryRecord } from "./connect-records.ts";
+import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 
 export interface RowLookup {
   node(name: string): NodeRecord | undefined;

@@ -4,9 +4,9 @@
  */
 import { formatMultiError } from "../../go/text.ts";
 import { utf8 } from "../../types/bytes.ts";
+import type { StringMap } from "../../types/json.ts";
 import { validateServicePorts } from "./ports.ts";
 import type { ServiceFields } from "./records.ts";
-import type { StringMap } from "../../types/json.ts";
 
 /** Consul's limits on metadata. */
 const metaPairsMax = 64;

@@ -2,16 +2,16 @@
 import { unreachable } from "../../types/errors.ts";
 import { finish, type Steps } from "../../types/steps.ts";
 import type {
-  AclQueryResults,
   AclListQueryKind,
   AclQuery,
-  TokenWithRolesAndPolicies,
+  AclQueryResults,
   PolicyOrRoleLink,
   RoleRecord,
   TokenRecord,
+  TokenWithRolesAndPolicies,
 } from "../model/acl-records.ts";
+import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type QueryOf, type Topic } from "../model/queries.ts";
 import { type AclTables, tokenExpiryIndexPrefix } from "../tables/acl-tables.ts";
-import { nonZeroIndex, type Evaluation, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
 import { caseInsensitiveKey, type Table } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";

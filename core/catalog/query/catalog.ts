@@ -2,19 +2,19 @@
 import { filterBudget } from "../../types/budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import { foldCase, listedSpelling } from "../../types/names.ts";
-import { filterInSteps, rowsBetweenPauses, sortInSteps, type Steps, visitAll } from "../../types/steps.ts";
-import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
-import { type QueryResults, nonZeroIndex, type QueryOf, type DeferredEvaluation, type Topic } from "../model/queries.ts";
-import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts";
-import { matchesNodeMeta, filterAndSortRows, type RowAccessors } from "./select.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../types/steps.ts";
 import { compileFilter } from "../filter/filter.ts";
+import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
+import { markMemoizable } from "../model/memoize-by-row.ts";
+import { type DeferredEvaluation, nonZeroIndex, type QueryOf, type QueryResults, type Topic } from "../model/queries.ts";
+import type { CheckRecord, NodeRecord, ServiceRecord } from "../model/records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import { idPrefixKey } from "../model/uuid.ts";
 import type { ServiceNameRow, ServiceTagsSummary } from "../tables/service-names.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idPrefixKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
-import { markMemoizable } from "../model/memoize-by-row.ts";
+import { filterAndSortRows, matchesNodeMeta, type RowAccessors } from "./select.ts";
 
 const nodeRows: RowAccessors<NodeRecord> = {
   fields: nodeFields,

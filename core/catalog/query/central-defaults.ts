@@ -1,8 +1,8 @@
 /** Merges the central defaults into the proxies and gateways of an answer, if the query asks. */
-import { serviceDefaultsNameOf, serviceConfigRequestOf, withServiceConfig } from "../../connect/service-config.ts";
+import { serviceConfigRequestOf, serviceDefaultsNameOf, withServiceConfig } from "../../connect/service-config.ts";
 import type { Steps } from "../../types/steps.ts";
 import { queryServiceConfig } from "../apply/config-entries.ts";
-import type { QueryResults, MergeDefaultsOption, DeferredEvaluation } from "../model/queries.ts";
+import type { DeferredEvaluation, MergeDefaultsOption, QueryResults } from "../model/queries.ts";
 import type { ServiceInstance, ServiceRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
 import type { Tables } from "../tables/tables.ts";

@@ -10,34 +10,34 @@
  */
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { foldCase } from "../../types/names.ts";
 import { rowsBetweenPauses } from "../../types/steps.ts";
 import { changesPageBytes, singleTurnBytesMax } from "../../types/work-limits.ts";
-import type { FrozenChanges, LoggedChange } from "../tables/change-queue.ts";
 import {
   type Change,
   type ChangeSelection,
-  type RecordChange,
   type LoggedKind,
   loggedKinds,
   type NodeOrServiceNames,
+  type RecordChange,
   serviceNameOf,
 } from "../model/changes.ts";
-import { isHistoryEnabled, versionsMaxOf } from "../tables/kv-history.ts";
-import type { FrozenKv } from "../tables/kv-table.ts";
 import { serfHealth } from "../model/check-ids.ts";
 import {
-  type QueryResults,
-  nonZeroIndex,
   type Evaluation,
+  nonZeroIndex,
+  type QueryOf,
+  type QueryResults,
   type ResultItemOf,
   type StreamedEvaluation,
-  type QueryOf,
   type Topic,
 } from "../model/queries.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
+import type { FrozenChanges, LoggedChange } from "../tables/change-queue.ts";
+import { isHistoryEnabled, versionsMaxOf } from "../tables/kv-history.ts";
+import type { FrozenKv } from "../tables/kv-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
-import { foldCase } from "../../types/names.ts";
 
 type ChangesQuery = QueryOf<"changes">;
 

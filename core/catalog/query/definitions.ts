@@ -10,44 +10,44 @@
  * The permissions of a query are in core/agent/acl/queries.ts.
  */
 import { AgentError } from "../../types/errors.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 import { preparedQueryJsonLengthMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
 import { isConfigEntryListLong, queryConfigEntries, queryConfigEntry, queryServiceConfig } from "../apply/config-entries.ts";
 import { queryCaRoots } from "../apply/connect-ca.ts";
-import { mergeInstanceDefaults, mergeNodeServicesDefaults, withDefaults } from "./central-defaults.ts";
-import { discoveryChain } from "./discovery-chain.ts";
-import { dumpNodesOrServicesLazily, nodeInfo, dumpNodesOrServicesAtOnce } from "./dumps.ts";
-import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
-import { checksInState, findNode, nodeChecks, nodes, nodeServices, serviceChecks, services } from "./catalog.ts";
-import { isChangeListLong, changes, kvHistory, kvHistoryRules, evaluateLongChangeList } from "./changes.ts";
-import { isInstanceListLong, byAddress, checkServiceNodes, gatewayDump, serviceInstances } from "./instances.ts";
-import { isIntentionListLong, intention, intentionCheck, intentionMatch, intentions } from "./intentions.ts";
-import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
-import { preparedInstances, resolvePreparedQuery, preparedQueries, preparedQuery } from "./prepared-queries.ts";
-import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
+import { gatewayServices, isGatewayServiceListLong } from "../apply/gateways.ts";
 import { isCostly } from "../filter/filter.ts";
-import { isGatewayServiceListLong, gatewayServices } from "../apply/gateways.ts";
-import { finishEvaluation } from "../tables/plain-table.ts";
+import type { AclListQueryKind, AclQuery } from "../model/acl-records.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
 import type {
-  QueryResults,
+  DeferredEvaluation,
   Evaluation,
-  StreamedEvaluation,
   Query,
   QueryKind,
   QueryOf,
-  DeferredEvaluation,
+  QueryResults,
+  StreamedEvaluation,
 } from "../model/queries.ts";
-import type { AclListQueryKind, AclQuery } from "../model/acl-records.ts";
-import { CommandRejected } from "../model/command-rejected.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
-import { checksWithStatusTime, baseQueryOfChecksSince } from "./since.ts";
+import { finishEvaluation } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import type { LogIndex } from "../../types/ids.ts";
-import { txnReadsLargeTrees, readLongTxn, readTxn } from "./txn-read.ts";
-import { usage } from "./usage.ts";
+import { evaluateAcl, isAclListLong, longAclList } from "./acl.ts";
+import { checksInState, findNode, nodeChecks, nodeServices, nodes, serviceChecks, services } from "./catalog.ts";
+import { mergeInstanceDefaults, mergeNodeServicesDefaults, withDefaults } from "./central-defaults.ts";
+import { changes, evaluateLongChangeList, isChangeListLong, kvHistory, kvHistoryRules } from "./changes.ts";
+import { discoveryChain } from "./discovery-chain.ts";
+import { dumpNodesOrServicesAtOnce, dumpNodesOrServicesLazily, nodeInfo } from "./dumps.ts";
 import { outages } from "./health.ts";
+import { byAddress, checkServiceNodes, gatewayDump, isInstanceListLong, serviceInstances } from "./instances.ts";
+import { intention, intentionCheck, intentionMatch, intentions, isIntentionListLong } from "./intentions.ts";
+import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
+import { preparedInstances, preparedQueries, preparedQuery, resolvePreparedQuery } from "./prepared-queries.ts";
+import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
+import { baseQueryOfChecksSince, checksWithStatusTime } from "./since.ts";
+import { readLongTxn, readTxn, txnReadsLargeTrees } from "./txn-read.ts";
+import { usage } from "./usage.ts";
 
 type Reader<Kind extends QueryKind, Result> = (tables: Tables, query: QueryOf<Kind>, resultFilter?: ResultFilter) => Result;
 

@@ -1,12 +1,12 @@
-import { type DiscoveryChain, type ConfigEntryLookup, withTcpDefault } from "../../connect/discovery-chain.ts";
+import { type ConfigEntryLookup, type DiscoveryChain, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { AgentError } from "../../types/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
-import { evaluationForTopic } from "../tables/plain-table.ts";
+import { entryFinder } from "../apply/entry-checks.ts";
 import type { Evaluation, QueryOf, Topic } from "../model/queries.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import { entryFinder } from "../apply/entry-checks.ts";
 
 /** Only the entries of services in the chain wake its readers. */
 export function discoveryChain(tables: Tables, query: QueryOf<"discoveryChain">): Evaluation<DiscoveryChain> {

@@ -7,17 +7,18 @@
  * The items are made as they are asked for, from tables that were frozen before the first one. So
  * commands can be applied between two items of a long dump, and all items show one state.
  */
-import { type StepBudget, filterBudget } from "../../types/budget.ts";
+
+import type { RecordShape } from "../../schema/table.ts";
+import { filterBudget, type StepBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkServiceNodeFields, nodeInfoFields } from "../filter/filter-fields.ts";
-import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
-import type { CheckServiceNode, CheckRecord, NodeInfo, NodeRecord } from "../model/records.ts";
+import { type Evaluation, nonZeroIndex, type QueryOf, type QueryResults, type Topic } from "../model/queries.ts";
+import type { CheckRecord, CheckServiceNode, NodeInfo, NodeRecord } from "../model/records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
-import type { RecordShape } from "../../schema/table.ts";
 
 type DumpQuery = QueryOf<"nodeDump"> | QueryOf<"serviceDump">;
 

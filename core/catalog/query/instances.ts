@@ -1,28 +1,29 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
+
+import { filterBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { singleTurnRowsMax } from "../../types/work-limits.ts";
-import { nearSortInvalidationTopics } from "./catalog.ts";
-import { checkServiceNodeFields, instanceFields } from "../filter/filter-fields.ts";
 import { type GatewaysOfService, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
-import type { InstanceBehindGateway, GatewayLinkRecord } from "../model/connect-records.ts";
+import { compileFilter } from "../filter/filter.ts";
+import { checkServiceNodeFields, instanceFields } from "../filter/filter-fields.ts";
+import type { GatewayLinkRecord, InstanceBehindGateway } from "../model/connect-records.ts";
 import {
-  type QueryResults,
-  nonZeroIndex,
-  type Evaluation,
-  type QueryOf,
   type DeferredEvaluation,
+  type Evaluation,
+  nonZeroIndex,
+  type QueryOf,
+  type QueryResults,
   type ServiceSelection,
   type Topic,
 } from "../model/queries.ts";
 import type { CheckServiceNode, NodeRecord, ServiceInstance, ServiceRecord } from "../model/records.ts";
-import { matchesNodeMeta, hasTags, filterAndSortRows } from "./select.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
-import { filterBudget } from "../../types/budget.ts";
-import { compileFilter } from "../filter/filter.ts";
+import { nearSortInvalidationTopics } from "./catalog.ts";
+import { filterAndSortRows, hasTags, matchesNodeMeta } from "./select.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];

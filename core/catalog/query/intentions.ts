@@ -4,13 +4,13 @@ import { filterBudget } from "../../types/budget.ts";
 import { rejected } from "../../types/errors.ts";
 import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
 import { intentionMatchNamesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
+import { findIntention, hasMoreIntentionsThan, intentionBetween, intentionsByExactName } from "../apply/intentions.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { intentionFields } from "../filter/filter-fields.ts";
-import { hasMoreIntentionsThan, findIntention, intentionBetween, intentionsByExactName } from "../apply/intentions.ts";
-import { evaluationForTopic } from "../tables/plain-table.ts";
-import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
 import type { IntentionRecord } from "../model/connect-records.ts";
+import type { DeferredEvaluation, Evaluation, QueryOf, QueryResults } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 

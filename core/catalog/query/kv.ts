@@ -3,10 +3,10 @@
  * shows one state while commands are applied.
  */
 import type { LogIndex } from "../../types/ids.ts";
-import type { FrozenKv } from "../tables/kv-table.ts";
-import { nonZeroIndex, type Evaluation, type StreamedEvaluation, type QueryOf, type Topic } from "../model/queries.ts";
+import { type Evaluation, nonZeroIndex, type QueryOf, type StreamedEvaluation, type Topic } from "../model/queries.ts";
 import type { KvRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import type { FrozenKv } from "../tables/kv-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 

@@ -2,19 +2,19 @@
 import { rejected } from "../../types/errors.ts";
 import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { preparedQueryNameLengthMax } from "../../types/work-limits.ts";
-import { checkServiceNodes } from "./instances.ts";
-import { evaluationForTopic } from "../tables/plain-table.ts";
 import { findQueryByName } from "../apply/prepared-queries.ts";
+import type { DistanceRankedInstance, PreparedQueryRecord, ServiceQuery } from "../model/connect-records.ts";
 import { renderQueryTemplate } from "../model/prepared-query-template.ts";
-import type { QueryResults, Evaluation, QueryOf, DeferredEvaluation } from "../model/queries.ts";
+import type { DeferredEvaluation, Evaluation, QueryOf, QueryResults } from "../model/queries.ts";
 import type { CheckServiceNode } from "../model/records.ts";
-import type { PreparedQueryRecord, DistanceRankedInstance, ServiceQuery } from "../model/connect-records.ts";
-import { distancesFrom, matchesNodeMeta } from "./select.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { idKey, validateUuid } from "../model/uuid.ts";
+import { evaluationForTopic } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { validateUuid, idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
+import { checkServiceNodes } from "./instances.ts";
+import { distancesFrom, matchesNodeMeta } from "./select.ts";
 
 export function preparedQuery(
   tables: Tables,

@@ -1,16 +1,17 @@
 /**
  * Filters and sorts the rows of a catalog read: by metadata, filter expression, tags and distance.
  */
-import { distance } from "../apply/coordinates.ts";
+
+import type { RecordShape } from "../../schema/table.ts";
 import { filterBudget } from "../../types/budget.ts";
-import { filterInSteps, sortInSteps, type Steps } from "../../types/steps.ts";
+import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
+import { distance } from "../apply/coordinates.ts";
 import { compileFilter } from "../filter/filter.ts";
 import type { FilterAndSortOptions } from "../model/queries.ts";
 import type { NodeRecord } from "../model/records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
-import type { RecordShape } from "../../schema/table.ts";
 
 export interface RowAccessors<Row> {
   readonly fields: RecordShape<Row>;

@@ -1,10 +1,10 @@
 /** The queries about sessions and network coordinates. */
 import { findSession } from "../apply/kv.ts";
-import { type QueryResults, nonZeroIndex, type Evaluation, type QueryOf, type Topic } from "../model/queries.ts";
+import { type Evaluation, nonZeroIndex, type QueryOf, type QueryResults, type Topic } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { idKey } from "../model/uuid.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { idKey } from "../model/uuid.ts";
 import { topics } from "../tables/watch.ts";
 
 const none: readonly Topic[] = [];

@@ -1,12 +1,12 @@
 /** Since when each check has had its status. The rows are those of the ordinary reads of health. */
 import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
-import { checksInState, nodeChecks } from "./catalog.ts";
-import { checkServiceNodes } from "./instances.ts";
-import type { QueryResults, QueryOf, DeferredEvaluation } from "../model/queries.ts";
-import type { CheckServiceNode, CheckRecord } from "../model/records.ts";
+import type { DeferredEvaluation, QueryOf, QueryResults } from "../model/queries.ts";
+import type { CheckRecord, CheckServiceNode } from "../model/records.ts";
+import type { ResultFilter } from "../model/result-filter.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
+import { checksInState, nodeChecks } from "./catalog.ts";
+import { checkServiceNodes } from "./instances.ts";
 
 /** The query that reads the rows. */
 export function baseQueryOfChecksSince({

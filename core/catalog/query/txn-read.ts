@@ -4,13 +4,13 @@
  */
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { TxnOp, TxnResult } from "../model/commands.ts";
-import type { FrozenKv } from "../tables/kv-table.ts";
 import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
-import { type QueryResults, nonZeroIndex, type Evaluation, type StreamedEvaluation, type Topic } from "../model/queries.ts";
-import { CommandRejected } from "../model/command-rejected.ts";
-import type { Tables } from "../tables/tables.ts";
 import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import type { TxnOp, TxnResult } from "../model/commands.ts";
+import { type Evaluation, nonZeroIndex, type QueryResults, type StreamedEvaluation, type Topic } from "../model/queries.ts";
+import type { FrozenKv } from "../tables/kv-table.ts";
+import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
 const everything: readonly Topic[] = [topics.kv, topics.nodes, topics.services, topics.checks];

@@ -1,5 +1,5 @@
 /** How many nodes, services and instances there are, for operators. */
-import { type QueryResults, nonZeroIndex, type Evaluation, type Topic } from "../model/queries.ts";
+import { type Evaluation, nonZeroIndex, type QueryResults, type Topic } from "../model/queries.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";

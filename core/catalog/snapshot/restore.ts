@@ -16,8 +16,8 @@
  */
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
-import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } from "./snapshot.ts";
 import type { Tables } from "../tables/tables.ts";
+import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } from "./snapshot.ts";
 
 /** The maximum size in bytes of a snapshot that can be restored. */
 const restoreBytesMax = 1024 * 1024 * 1024;

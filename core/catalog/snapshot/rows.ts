@@ -7,24 +7,12 @@
  * not exceed the snapshot's own, because everything written later must have a higher index. The
  * records that it refers to must come before it, because commands rely on the catalog's invariants.
  */
+
+import { validateCaConfiguration } from "../../connect/ca-settings.ts";
 import { decodeStruct, isInStoredForm } from "../../connect/entry-decode.ts";
 import { hasStoredEntryShape } from "../../connect/entry-rules.ts";
-import { validateCaConfiguration } from "../../connect/ca-settings.ts";
 import { l7IntentionShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
-import { isUint64, type LogIndex } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
-import { validateAclConstraints } from "../apply/acl.ts";
-import type { TaggedAclRecord } from "../model/acl-records.ts";
-import type { CaRecord } from "../model/ca-records.ts";
-import { findIntention } from "../apply/intentions.ts";
-import { validateQueryConstraints } from "../apply/prepared-queries.ts";
-import { serviceQueryFromJson } from "../model/prepared-query-fields.ts";
-import type { CheckRecord } from "../model/records.ts";
-import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts";
-import { caseInsensitiveKey } from "../tables/table.ts";
-import type { Tables } from "../tables/tables.ts";
-import { idKey } from "../model/uuid.ts";
 import {
   anything,
   choice,
@@ -33,14 +21,27 @@ import {
   map,
   pointer,
   type Shape,
-  struct,
   type StructShape,
+  struct,
   text,
   time,
   uint,
 } from "../../schema/schema.ts";
 import { invalidProperty, isRecord, isValid } from "../../schema/validate.ts";
+import { isUint64, type LogIndex } from "../../types/ids.ts";
+import { deepEqual } from "../../types/same.ts";
+import { validateAclConstraints } from "../apply/acl.ts";
+import { findIntention } from "../apply/intentions.ts";
+import { validateQueryConstraints } from "../apply/prepared-queries.ts";
+import type { TaggedAclRecord } from "../model/acl-records.ts";
+import type { CaRecord } from "../model/ca-records.ts";
+import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts";
+import { serviceQueryFromJson } from "../model/prepared-query-fields.ts";
 import { checkRecordShape, nodeRecordShape, serviceRecordShape, sessionRecordShape } from "../model/record-tables.ts";
+import type { CheckRecord } from "../model/records.ts";
+import { idKey } from "../model/uuid.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
 
 type Fields = StructShape["fields"];
 

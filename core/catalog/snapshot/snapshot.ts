@@ -13,26 +13,26 @@
  * the keys that a session has locked.
  */
 import { decodeZeroCopy, encode } from "../../codec/cbor.ts";
-import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import { hasOwnSlab } from "../../structures/packed-rows.ts";
 import { type Bytes, concat } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { historyPrefixesMax, versionsPerKeyMax } from "../../types/work-limits.ts";
-import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
-import type { ChangeLogMetadata } from "../tables/change-log.ts";
-import type { LoggedChange } from "../tables/change-queue.ts";
-import type { RecordChange, KvHistoryRule } from "../model/changes.ts";
-import { isHistoryEnabled, sortByLongestPrefix } from "../tables/kv-history.ts";
-import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { sessionCheckIds } from "../apply/sessions.ts";
-import { reuseEqual } from "./sharing.ts";
-import { caseInsensitiveKey } from "../tables/table.ts";
+import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
+import type { JoinCodeRecord } from "../model/join-code-records.ts";
+import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
 import { internCheckFields, internServiceFields } from "../model/shared-fields.ts";
 import { sizeOf } from "../model/size.ts";
-import { validateRow } from "./rows.ts";
-import type { Tables } from "../tables/tables.ts";
+import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
 import { AuthorRunLengthCodec, type PackedAuthor, withAuthor } from "../tables/authors.ts";
+import type { ChangeLogMetadata } from "../tables/change-log.ts";
+import type { LoggedChange } from "../tables/change-queue.ts";
+import { isHistoryEnabled, sortByLongestPrefix } from "../tables/kv-history.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
+import type { Tables } from "../tables/tables.ts";
+import { validateRow } from "./rows.ts";
+import { reuseEqual } from "./sharing.ts";
 
 /** The first word of every snapshot. It identifies the content of an archive. */
 export const snapshotMagic = "proconsul-catalog";

@@ -4,21 +4,21 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import { changeBytesMax } from "../../types/work-limits.ts";
-import { ChangeQueue, type LoggedChange } from "./change-queue.ts";
 import {
   defaultRetention,
-  type RecordChange,
   type Leader,
   type LoggedKind,
   loggedKinds,
   type NodeOrServiceNames,
+  type RecordChange,
   type Retention,
   serviceNameOf,
 } from "../model/changes.ts";
-import { RemovalLog, type SavedRemovals } from "./removal-log.ts";
 import type { Topic } from "../model/queries.ts";
 import type { LeaderTime } from "../model/records.ts";
 import { sizeOf } from "../model/size.ts";
+import { ChangeQueue, type LoggedChange } from "./change-queue.ts";
+import { RemovalLog, type SavedRemovals } from "./removal-log.ts";
 import { topics, type Watches } from "./watch.ts";
 
 /** The memory that a change takes besides the content of its records. */

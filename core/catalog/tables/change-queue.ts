@@ -2,8 +2,8 @@
 import type { RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Cursor, RecordChange } from "../model/changes.ts";
-import { RetainedKvVersions } from "./retained-keys.ts";
 import type { LeaderTime } from "../model/records.ts";
+import { RetainedKvVersions } from "./retained-keys.ts";
 
 /**
  * A change as the log keeps it. `bytes` is the memory that it counts for. Unless `hasValues`, the

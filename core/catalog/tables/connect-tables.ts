@@ -1,16 +1,16 @@
 /** The tables of connect-commands.ts. */
 import { servicesNamedBy } from "../../connect/config-entries.ts";
 import { gatewayServicesOfEntry } from "../../connect/gateways.ts";
-import { type IntentionEnds, storedOrDerivedId, needsHttp, jwtProvidersOf } from "../../connect/intentions.ts";
-import type { Journal } from "./journal.ts";
+import { type IntentionEnds, jwtProvidersOf, needsHttp, storedOrDerivedId } from "../../connect/intentions.ts";
 import {
   type ConfigEntryRecord,
   type IntentionRecord,
   isNamedOrTemplateQuery,
   type PreparedQueryRecord,
 } from "../model/connect-records.ts";
-import { caseInsensitiveKey, Table } from "./table.ts";
 import { idKey } from "../model/uuid.ts";
+import type { Journal } from "./journal.ts";
+import { caseInsensitiveKey, Table } from "./table.ts";
 
 export function preparedQueryTable(journal: Journal): Table<PreparedQueryRecord, "name" | "session"> {
   return new Table(journal, ({ id }) => idKey(id), {

@@ -11,8 +11,8 @@ import type { RowId } from "../../structures/packed-rows.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { KvHistoryRule, Retention } from "../model/changes.ts";
-import { RetainedKvVersions } from "./retained-keys.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
+import { RetainedKvVersions } from "./retained-keys.ts";
 
 /**
  * A version counts for this much besides its key and value. That is more than its memory, because

@@ -18,9 +18,9 @@
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import { PackedRows, type RowId } from "../../structures/packed-rows.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Journal } from "./journal.ts";
 import type { KvRecord } from "../model/records.ts";
 import { KvAuthorColumn, withAuthor } from "./authors.ts";
+import type { Journal } from "./journal.ts";
 
 /** The records at one moment. Must be released. */
 export interface FrozenKv {

@@ -2,7 +2,7 @@
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { finish } from "../../types/steps.ts";
-import { nonZeroIndex, type Evaluation, type DeferredEvaluation, type Topic } from "../model/queries.ts";
+import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type Topic } from "../model/queries.ts";
 import type { Indexed } from "../model/records.ts";
 import type { Tables } from "./tables.ts";
 

@@ -6,9 +6,9 @@
  * finds them.
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
+import { foldCase } from "../../types/names.ts";
 import { sizeOf } from "../model/size.ts";
 import type { Journal } from "./journal.ts";
-import { foldCase } from "../../types/names.ts";
 
 /**
  * Returns the index part of a row's key. A row for which it returns undefined is not in that index.

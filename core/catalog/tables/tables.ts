@@ -4,25 +4,26 @@
  * An index belongs to a topic (core/catalog/tables/watch.ts): a table ("nodes", "kv"…), a service
  * ("service:web"), or "extinctions". Whenever a topic's index is raised, its watchers are woken.
  */
-import type { JoinCodeRecord } from "../model/join-code-records.ts";
+
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { itemizedTreeDeleteMax, type KvTreeLimits } from "../../types/work-limits.ts";
+import type { CaRecord } from "../model/ca-records.ts";
+import type { RecordChange } from "../model/changes.ts";
+import type { JoinCodeRecord } from "../model/join-code-records.ts";
+import type { CoordinateEntry, OutageRecord, Topic } from "../model/queries.ts";
+import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
+import { idKey } from "../model/uuid.ts";
 import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
-import type { RecordChange } from "../model/changes.ts";
+import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-tables.ts";
 import { Journal } from "./journal.ts";
 import { KvHistory } from "./kv-history.ts";
 import { KvTable } from "./kv-table.ts";
 import { LockDelays } from "./lock-delays.ts";
-import type { CoordinateEntry, OutageRecord, Topic } from "../model/queries.ts";
-import type { CaRecord } from "../model/ca-records.ts";
-import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
-import { configEntryTable, intentionTable, preparedQueryTable } from "./connect-tables.ts";
 import { ServiceNames } from "./service-names.ts";
 import { UnfilteredListCache } from "./shared-rows.ts";
 import { caseInsensitiveKey, Table } from "./table.ts";
-import { idKey } from "../model/uuid.ts";
 import { type DeletedKeys, topics, type Watches } from "./watch.ts";
 
 interface SessionCheck {

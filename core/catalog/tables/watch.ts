@@ -12,9 +12,10 @@
  * Invariants: a watcher fires once after its topics were touched, in the next flush that reaches it
  * · after `unwatch` it never fires, and nothing refers to it any more.
  */
+
+import { foldCase } from "../../types/names.ts";
 import type { AclTable } from "../model/acl-records.ts";
 import type { Topic } from "../model/queries.ts";
-import { foldCase } from "../../types/names.ts";
 
 export type Unwatch = () => void;
 /** `abandoned`: a snapshot has replaced the whole state, so indexes may have gone back. */

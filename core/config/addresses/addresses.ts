@@ -2,10 +2,11 @@
  * Turns address settings into addresses: fills in templates and checks each address. Error texts
  * are Consul's.
  */
+
+import { inNetworks, parseIp, specialNetworks } from "../../go/ip.ts";
+import { goQuote } from "../../go/text.ts";
 import type { Host } from "../../ports/host.ts";
 import { formatAddress } from "../../ports/net.ts";
-import { goQuote } from "../../go/text.ts";
-import { inNetworks, parseIp, specialNetworks } from "../../go/ip.ts";
 import { expandTemplate } from "./sockaddr.ts";
 
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };

@@ -8,19 +8,19 @@
 import { parseIp } from "../../go/ip.ts";
 import {
   executeTemplate,
-  throwTemplateError,
   TemplateError,
   type TemplateFunction,
   type TemplateValue,
+  throwTemplateError,
 } from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Host } from "../../ports/host.ts";
 import {
   type Addresses,
   addressAttribute,
+  addressPredicate,
   applyAddressMath,
   type InterfaceAddress,
-  addressPredicate,
   sortAddresses,
   uniqueAddresses,
 } from "./interface-addresses.ts";

@@ -2,10 +2,10 @@
  * The tables of definitions. Request bodies, the keys of configuration files, the agent's own files
  * and the CLI all follow from these.
  */
-import { servicePortShape, serviceColumns, weightsShape } from "../../catalog/model/record-tables.ts";
+import { serviceColumns, servicePortShape, weightsShape } from "../../catalog/model/record-tables.ts";
 import { jsonReader } from "../../schema/read.ts";
 import { anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
-import { field, internalColumn, type RecordShape, table, omit } from "../../schema/table.ts";
+import { field, internalColumn, omit, type RecordShape, table } from "../../schema/table.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
 export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinition", {

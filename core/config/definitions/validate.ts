@@ -4,10 +4,10 @@
  */
 import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
-import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
-import { formatMultiError } from "../../go/text.ts";
 import { validateMetadata } from "../../catalog/model/validate-service.ts";
+import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
+import { formatMultiError } from "../../go/text.ts";
+import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {

@@ -6,11 +6,12 @@
  * number, and a list with one element is accepted as that element. A key matches in any letter
  * case, but a key in the exact spelling takes precedence.
  */
-import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
+
 import { setOwnProperty } from "../../go/text.ts";
 import type { HclObject, HclValue } from "../../hcl/hcl.ts";
 import { messageOf } from "../../types/errors.ts";
 import { nearestName, period, port, type Rule } from "../../types/rules.ts";
+import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
 import { configKeys, type KeyType } from "./keys.ts";
 
 /**

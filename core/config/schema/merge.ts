@@ -2,8 +2,9 @@
  * Merges sources into one: concatenates lists, merges maps and objects by key, and replaces all
  * other values.
  */
-import type { Setting, Settings } from "./decode.ts";
+
 import { setOwnProperty } from "../../go/text.ts";
+import type { Setting, Settings } from "./decode.ts";
 
 /** Later sources win. Does not change the sources. */
 export function mergeSettings(sources: readonly Settings[]): Settings {

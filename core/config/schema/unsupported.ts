@@ -7,10 +7,11 @@
  * A key counts only when its value asks for the feature: `acl.enabled = false`, `ports.grpc = -1`
  * and the like ask for nothing.
  */
-import { AgentError } from "../../types/errors.ts";
-import type { Setting, Settings } from "./decode.ts";
+
 import { parseDuration } from "../../go/duration.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Setting, Settings } from "./decode.ts";
 import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
 
 /**

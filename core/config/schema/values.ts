@@ -9,11 +9,11 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import {
   type ExpandedAddress,
-  type NetworkInterfaceSource,
   expandAddresses,
+  expandEmbeddedAddress,
   expandHost,
   expandIp,
-  expandEmbeddedAddress,
+  type NetworkInterfaceSource,
 } from "../addresses/addresses.ts";
 import type { Settings } from "./decode.ts";
 import { configKeys } from "./keys.ts";

@@ -10,12 +10,13 @@
  * - Every handshake goes through the port `Tls`, which fixes what a runtime fails to verify.
  * - An error never allows.
  */
-import { parseSpiffe, type ServiceId, serviceUri } from "../spiffe.ts";
+
 import type { ByteStream, Clock, Random, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import type { PeerCertificate } from "../../ports/streams.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { parseSpiffe, type ServiceId, serviceUri } from "../spiffe.ts";
 import { type AgentHttpTransport, watchLatest, withSingleFlight } from "./link.ts";
 import { type Destination, type DialTarget, resolveDialTargets } from "./targets.ts";
 

@@ -1,6 +1,6 @@
 /** Chooses the instances to which a connection may go. */
 import type { Address } from "../../ports/net.ts";
-import { randomBetween, type Random } from "../../ports/random.ts";
+import { type Random, randomBetween } from "../../ports/random.ts";
 import type { AgentHttpTransport } from "./link.ts";
 
 /** A dead instance counts as healthy until its next check, so a connection tries several. */

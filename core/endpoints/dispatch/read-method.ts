@@ -9,7 +9,7 @@
 import { encodeUnlessLarge, type HeldResult, readAsStream, type StreamedResult } from "../../api/large-results.ts";
 import { readCacheKey } from "../../api/read-key.ts";
 import type { CachedResult, ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
-import type { QueryResults, ResultItemOf, Query, QueryKind, QueryOf, FilterAndSortOptions } from "../../catalog/model/queries.ts";
+import type { FilterAndSortOptions, Query, QueryKind, QueryOf, QueryResults, ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields } from "../../codec/fields.ts";
 import {
   type Encodable,
@@ -29,10 +29,10 @@ import type { Bytes } from "../../types/bytes.ts";
 import { assert } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import type { NamedHandler, HandlerContext } from "./method.ts";
 import { decodeQueryOptions, encodeQueryMeta, type QueryOptions, requestDatacenter } from "../wire/query-options.ts";
 import { requireNoPeer } from "../wire/records.ts";
 import { listOrNil, type Struct, structsField } from "../wire/values.ts";
+import type { HandlerContext, NamedHandler } from "./method.ts";
 
 export interface ReadMethod<Kind extends QueryKind = QueryKind> {
   readonly method: string;

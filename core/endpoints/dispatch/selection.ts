@@ -1,8 +1,8 @@
 /** The fields that select nodes, services and checks. */
-import type { MergeDefaultsOption, FilterAndSortOptions, ServiceSelection } from "../../catalog/model/queries.ts";
+import type { FilterAndSortOptions, MergeDefaultsOption, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { encodeMap, listOrNil, stringMapField, type Struct } from "../wire/values.ts";
 import { rejected } from "../../types/errors.ts";
+import { encodeMap, listOrNil, type Struct, stringMapField } from "../wire/values.ts";
 
 /** Encodes the metadata that nodes must have, and the node from which distance counts. */
 export function encodeSelection(selection: FilterAndSortOptions, datacenter: string): Struct {

@@ -2,28 +2,28 @@
 import {
   type AclRecordInput,
   decodeAclRecordInput,
-  encodeAclRecordInput,
   decodeAclStruct,
+  encodeAclRecordInput,
+  encodeAclStruct,
   type StructReader,
   type StructWriter,
-  encodeAclStruct,
 } from "../../acl/structs.ts";
 import type { AclRecordByTable, AclTable } from "../../catalog/model/acl-records.ts";
 import { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import type { JsonObject } from "../../types/json.ts";
+import { decodeRaftIndex } from "./records.ts";
 import {
-  msgpackValueToJson,
-  jsonObjectToMsgpackMap,
-  encodeTime,
   durationFieldAsMillis,
+  encodeTime,
+  jsonObjectToMsgpackMap,
+  msgpackValueToJson,
   nanoseconds,
   type Struct,
   structsField,
   timeField,
 } from "./values.ts";
-import { decodeRaftIndex } from "./records.ts";
 
 /** `one` begins the names of methods. All are names of fields. */
 export const rpcNamesByAclTable = {

@@ -10,20 +10,20 @@ import { hashOf } from "../../connect/config-entries.ts";
 import { decodeEntry, decodeStruct } from "../../connect/entry-decode.ts";
 import { millisOf } from "../../connect/entry-json.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
-import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { packValues, Unpacker } from "../../rpc/packed.ts";
+import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
+import { findNonDefaultTenancyField } from "./records.ts";
 import {
-  msgpackValueToJson,
-  jsonToMsgpackValue,
   encodeTime,
+  jsonToMsgpackValue,
+  msgpackValueToJson,
   nanoseconds,
   type Struct,
   structsField,
   timeField,
 } from "./values.ts";
-import { findNonDefaultTenancyField } from "./records.ts";
 
 export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEntryRecord): Encodable {
   const struct = {

@@ -1,18 +1,19 @@
 /** structs.Intention. For Consul 1.8, pass an intention through `toLegacyIntention` first. */
-import type { Indexed } from "../../catalog/model/records.ts";
+
 import type { IntentionRecord } from "../../catalog/model/connect-records.ts";
+import type { Indexed } from "../../catalog/model/records.ts";
 import type { Fields } from "../../codec/fields.ts";
-import type { JwtRequirement, IntentionPermission } from "../../connect/config-entries.ts";
+import type { IntentionPermission, JwtRequirement } from "../../connect/config-entries.ts";
 import { l7IntentionShape } from "../../connect/entry-schema.ts";
 import type { IntentionDraft } from "../../connect/intention-rules.ts";
 import {
-  type IntentionEnds,
-  endsToWireFields,
   createIntentionEnd,
+  endsFromWireFields,
+  endsToWireFields,
   type Intention,
   type IntentionEnd,
+  type IntentionEnds,
   precedenceOf,
-  endsFromWireFields,
 } from "../../connect/intentions.ts";
 import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import { decodeWithShape, encodeWithShape } from "./config-entry.ts";

@@ -6,11 +6,11 @@ import { recordReader } from "../../schema/read.ts";
 import type { Shape } from "../../schema/schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "../../schema/table.ts";
 import { assert } from "../../types/errors.ts";
-import { isZeroValue, isObject, type Json } from "../../types/json.ts";
+import { isObject, isZeroValue, type Json } from "../../types/json.ts";
 import {
-  msgpackValueToJson,
-  jsonToMsgpackValue,
   durationFieldAsMillis,
+  jsonToMsgpackValue,
+  msgpackValueToJson,
   nanoseconds,
   type Struct,
   structsField,

@@ -3,14 +3,20 @@
  * only if they are set. Decoders accept what Go accepts: a missing or nil field is zero, and
  * unknown fields are ignored. Decoders throw `Malformed`.
  */
-import { rejected } from "../../types/errors.ts";
+
 import { defaultPort } from "../../catalog/model/ports.ts";
-import type { Fields } from "../../codec/fields.ts";
-import { Float } from "../../codec/msgpack.ts";
 import type { CoordinateEntry } from "../../catalog/model/queries.ts";
+import {
+  checkRecordShape,
+  localityShape,
+  nodeRecordShape,
+  serviceRecordShape,
+  sessionRecordShape,
+} from "../../catalog/model/record-tables.ts";
+import { nodePartOfServiceNode, serviceNodeShape, servicePartOfServiceNode } from "../../catalog/model/record-variants.ts";
 import type {
-  CheckServiceNode,
   CheckFields,
+  CheckServiceNode,
   Indexed,
   KvRecord,
   Locality,
@@ -19,20 +25,15 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from "../../catalog/model/records.ts";
-import type { Coordinate } from "../../types/coordinate.ts";
-import { emptyBytes } from "../../types/bytes.ts";
-import { strictUtf8Field, bytesOrNil, listOrNil, optionalStructField, type Struct, structsField } from "./values.ts";
-import { wireReader, wireWriter } from "./record-codec.ts";
-import {
-  checkRecordShape,
-  localityShape,
-  nodeRecordShape,
-  serviceRecordShape,
-  sessionRecordShape,
-} from "../../catalog/model/record-tables.ts";
-import { nodePartOfServiceNode, servicePartOfServiceNode, serviceNodeShape } from "../../catalog/model/record-variants.ts";
-import { shapeVariant } from "../../schema/table.ts";
+import type { Fields } from "../../codec/fields.ts";
+import { Float } from "../../codec/msgpack.ts";
 import { flag } from "../../schema/schema.ts";
+import { shapeVariant } from "../../schema/table.ts";
+import { emptyBytes } from "../../types/bytes.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
+import { rejected } from "../../types/errors.ts";
+import { wireReader, wireWriter } from "./record-codec.ts";
+import { bytesOrNil, listOrNil, optionalStructField, type Struct, strictUtf8Field, structsField } from "./values.ts";
 
 /** The indexes of a record that a client sends. The catalog has not applied it yet. */
 const unapplied: Indexed = { createIndex: 0, modifyIndex: 0 };

@@ -3,12 +3,13 @@
  * instance comes or goes, although only one entry differs. So neither side converts an unchanged
  * entry again.
  */
+
+import { markMemoizable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
 import type { ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
-import { LazyDecodedMap, decode, type Encodable, Encoded, encode, encodeAll, type Value } from "../../codec/msgpack.ts";
+import { decode, type Encodable, Encoded, encode, encodeAll, LazyDecodedMap, type Value } from "../../codec/msgpack.ts";
 import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
 import { LruCache } from "../../types/lru-cache.ts";
-import { markMemoizable, memoizeByRow } from "../../catalog/model/memoize-by-row.ts";
 
 type Entry = ResultItemOf<"services">;
 

@@ -16,29 +16,29 @@
 import {
   type AclApi,
   type AclCommand,
-  type UnindexedAclRecord,
   type AclRecordByTable,
-  type TaggedAclRecord,
   type AclTable,
   anonymousToken,
   type BlockingOptions,
   bootstrapResetMessage,
   type Caller,
   type Consistency,
-  type TokenWithRolesAndPolicies,
-  validateUuid,
-  isPrimaryDatacenter,
   datacenterStoresTokens,
+  effectiveWait,
+  isPrimaryDatacenter,
+  isUnknownTokenError,
   type NodeId,
   type ReadOptions,
   rejected,
   type ServerContext,
-  tokenForRemote,
+  type TaggedAclRecord,
   type TokenRecord,
+  type TokenWithRolesAndPolicies,
+  tokenForRemote,
   topics,
-  isUnknownTokenError,
+  type UnindexedAclRecord,
   unknownTokenError,
-  effectiveWait,
+  validateUuid,
 } from "../../../core/agent/internal.ts";
 import {
   type AgentConfig,
@@ -56,7 +56,7 @@ import {
   unreachable,
 } from "../../../core/plugin/mod.ts";
 import type { Authenticator } from "../login/login.ts";
-import { builtInPolicies, findRecord, findBySecret, newManagementToken } from "../records.ts";
+import { builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";
 import type {
   AclAdminApi,
   AclReplicationStatus,
@@ -66,7 +66,7 @@ import type {
   LegacyRequest,
 } from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
-import { recordFromDraft, type DraftDependencies } from "./drafts.ts";
+import { type DraftDependencies, recordFromDraft } from "./drafts.ts";
 import { buildLegacyToken, listLegacyTokens } from "./legacy.ts";
 import { buildLoginToken } from "./login-token.ts";
 import { checkUserSuppliedTokenId, cloneToken } from "./tokens.ts";

@@ -1,19 +1,19 @@
 /** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
 import {
   type AclRecordInput,
-  type UnindexedAclRecord,
-  type TaggedAclRecord,
   checkNewRules,
   formatDuration,
   goQuote,
-  withContentHash,
-  validateUuid,
   isPrimaryDatacenter,
   rejected,
+  type TaggedAclRecord,
+  type UnindexedAclRecord,
+  validateUuid,
+  withContentHash,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, inTurns, unreachable, uuid } from "../../../core/plugin/mod.ts";
 import type { Authenticator } from "../login/login.ts";
-import { builtInPolicies, findRecord, namePatterns, type AclRecordDependencies } from "../records.ts";
+import { type AclRecordDependencies, builtInPolicies, findRecord, namePatterns } from "../records.ts";
 import { allowedCharactersMessage, normalizeRuleSources } from "./sources.ts";
 import { tokenFromDraft, validateTokenTtl } from "./tokens.ts";
 

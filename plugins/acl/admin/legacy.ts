@@ -1,6 +1,5 @@
 /** Makes and lists the tokens of the API from before Consul 1.4. Throws with Consul's texts. */
 import {
-  type UnindexedAclRecord,
   type BlockingOptions,
   checkNewRules,
   hiddenSecret,
@@ -8,10 +7,11 @@ import {
   readCacheKey,
   rejected,
   type TokenRecord,
+  type UnindexedAclRecord,
 } from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, messageOf, type Steps, type StoreApi } from "../../../core/plugin/mod.ts";
 import { type LegacyDraft, type LegacyToken, toLegacyTokens } from "../legacy.ts";
-import { findRecord, newManagementToken, type AclRecordDependencies } from "../records.ts";
+import { type AclRecordDependencies, findRecord, newManagementToken } from "../records.ts";
 import type { AclResultsByRequestKind } from "../requests.ts";
 
 /** Consul's agents take the first three for built-in policies. */

@@ -1,11 +1,11 @@
 /** Makes the token of a login. */
-import { type UnindexedAclRecord, newToken, rejected, unknownTokenError } from "../../../core/agent/internal.ts";
+import { newToken, rejected, type UnindexedAclRecord, unknownTokenError } from "../../../core/agent/internal.ts";
 import { AgentError, deepEqual } from "../../../core/plugin/mod.ts";
 import { jsonStringMap } from "../../http/internal.ts";
-import { findRecord, findByName } from "../records.ts";
+import { findByName, findRecord } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
 import type { DraftDependencies } from "./drafts.ts";
-import { resolveLinks, normalizeRuleSources } from "./sources.ts";
+import { normalizeRuleSources, resolveLinks } from "./sources.ts";
 
 /** A login needs no permission to write, so it may store only little. */
 const metaLengthMax = 4096;

@@ -6,18 +6,18 @@ import {
   anonymousToken,
   type Caller,
   CallerFactory,
-  hasExpired,
-  validateUuid,
   datacenterStoresTokens,
+  hasExpired,
   type NodeId,
   type ServerContext,
   type TokenRecord,
+  validateUuid,
 } from "../../../core/agent/internal.ts";
 import { type AgentConfig, AgentError, inTurns, type Millis, unreachable } from "../../../core/plugin/mod.ts";
+import { type PolicySuggestion, unknownAccessorMessage } from "../authorization.ts";
 import { AclExplainer } from "../explain.ts";
-import { unknownAccessorMessage, type PolicySuggestion } from "../authorization.ts";
-import { findRecord, type AclRecordDependencies } from "../records.ts";
-import type { PermissionQuery, AclRequestOf } from "../requests.ts";
+import { type AclRecordDependencies, findRecord } from "../records.ts";
+import type { AclRequestOf, PermissionQuery } from "../requests.ts";
 import { aclCall } from "../rpc/rpc.ts";
 
 const denialsTimeout: Millis = 2000;

@@ -1,13 +1,13 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
 import {
   goQuote,
-  validateLookupId,
   type PolicyOrRoleLink,
-  rejected,
   type RuleSources,
+  rejected,
   templates,
+  validateLookupId,
 } from "../../../core/agent/internal.ts";
-import { findRecord, findByName, type AclRecordDependencies } from "../records.ts";
+import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */
 const sourcesMax = 1000;

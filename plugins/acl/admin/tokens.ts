@@ -1,22 +1,22 @@
 /** Makes tokens of drafts and of other tokens. Throws `rejected` with Consul's texts. */
 import {
   type AclRecordInput,
-  type UnindexedAclRecord,
   formatDuration,
   goQuote,
   hasExpired,
-  withContentHash,
-  validateUuid,
-  validateLookupId,
   newToken,
   rejected,
   type TokenRecord,
+  type UnindexedAclRecord,
   unknownTokenError,
+  validateLookupId,
+  validateUuid,
+  withContentHash,
 } from "../../../core/agent/internal.ts";
 import type { EpochMillis, Millis } from "../../../core/plugin/mod.ts";
-import { findRecord, findBySecret, type AclRecordDependencies, reservedIdPrefix } from "../records.ts";
+import { type AclRecordDependencies, findBySecret, findRecord, reservedIdPrefix } from "../records.ts";
 import type { AclRequestOf } from "../requests.ts";
-import { resolveLinks, normalizeRuleSources } from "./sources.ts";
+import { normalizeRuleSources, resolveLinks } from "./sources.ts";
 
 type Token = UnindexedAclRecord<"tokens">;
 type Draft = Extract<AclRecordInput, { readonly table: "tokens" }>;

@@ -3,15 +3,15 @@ import {
   anonymousToken,
   type Catalog,
   hasExpired,
-  withContentHash,
   isPrimaryDatacenter,
   newToken,
   type ServerContext,
   topics,
   type Unwatch,
+  withContentHash,
 } from "../../../core/agent/internal.ts";
-import { type AgentConfig, type Logger, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
-import { builtInPolicies, findRecord, findBySecret, newManagementToken, type AclRecordDependencies } from "../records.ts";
+import { type AgentConfig, type Logger, type Millis, messageOf, type Timer } from "../../../core/plugin/mod.ts";
+import { type AclRecordDependencies, builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";
 import type { AclReplicator } from "./replication.ts";
 
 interface AclRoutineOptions extends AclRecordDependencies {

@@ -11,27 +11,27 @@
 import {
   type AclCommand,
   type AclRecordByTable,
-  type TaggedAclRecord,
-  anonymousToken,
   aclBatchReadCall,
+  anonymousToken,
   type Call,
-  waitForPrimaryChange,
   hashSecret,
   hiddenSecret,
   isPrimaryDatacenter,
   type LogIndex,
+  type PrimaryReadOptions,
   type ReadOptions,
+  type ReplicationRound,
   SecondaryReplicator,
   type SecondaryReplicatorOptions,
-  type PrimaryReadOptions,
-  type ReplicationRound,
   type ServerContext,
+  type TaggedAclRecord,
   type TokenRecord,
   Turns,
+  waitForPrimaryChange,
   writeReplicatedRecords,
 } from "../../../core/agent/internal.ts";
 import { AgentError, type StoreApi } from "../../../core/plugin/mod.ts";
-import { findRecord, findByName, type AclRecordDependencies } from "../records.ts";
+import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 import type { AclReplicationStatus } from "../requests.ts";
 
 type Primary = Pick<StoreApi, "read" | "readShared"> & { call<Reply>(call: Call<Reply>, options: ReadOptions): Promise<Reply> };

@@ -3,20 +3,20 @@
  * is compiled against the same fields when it is written and when it is used.
  */
 import {
-  type UnindexedAclRecord,
   compileFilter,
   filterBudget,
+  filterErrorPrefix,
   filterInSteps,
   goQuote,
   type PolicyOrRoleLink,
   type Predicate,
   type RuleSources,
-  filterErrorPrefix,
+  type UnindexedAclRecord,
 } from "../../../core/agent/internal.ts";
 import { AgentError, messageOf, type Steps } from "../../../core/plugin/mod.ts";
-import { namePatterns } from "../records.ts";
-import { type IdentityAttributes, throwRejected, type AuthMethodValidator } from "./validator.ts";
 import { isIdentityName, validateTemplatedPolicy } from "../admin/sources.ts";
+import { namePatterns } from "../records.ts";
+import { type AuthMethodValidator, type IdentityAttributes, throwRejected } from "./validator.ts";
 
 export type BindingRule = Omit<UnindexedAclRecord<"bindingRules">, "id" | "description">;
 export type BindingRuleWithId = BindingRule & { readonly id: string };

@@ -6,7 +6,7 @@ import { tryParseJsonObject } from "./fetch.ts";
 import { KeySet, keysMax } from "./key-set.ts";
 import { AuthMethodConfig } from "./settings.ts";
 import { algorithms, hasCertificate, hasPublicKey, type PublicKey, verifyJwt } from "./signatures.ts";
-import { type LoginRuntime, withErrorPrefix, throwRejected, type AuthMethodValidator } from "./validator.ts";
+import { type AuthMethodValidator, type LoginRuntime, throwRejected, withErrorPrefix } from "./validator.ts";
 
 const keys = [
   "JWTValidationPubKeys",

@@ -2,7 +2,7 @@
 import { goQuote } from "../../../core/agent/internal.ts";
 import { isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { fetchJson } from "./fetch.ts";
-import { type LoginRuntime, withErrorPrefix, throwRejected } from "./validator.ts";
+import { type LoginRuntime, throwRejected, withErrorPrefix } from "./validator.ts";
 
 /** A key that the issuer has withdrawn stops working within this time. */
 const ageMax: Millis = 5 * 60_000;

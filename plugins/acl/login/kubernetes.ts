@@ -5,7 +5,7 @@ import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";
 import { AuthMethodConfig } from "./settings.ts";
 import { hasCertificate } from "./signatures.ts";
-import { type LoginRuntime, withErrorPrefix, throwRejected, type AuthMethodValidator } from "./validator.ts";
+import { type AuthMethodValidator, type LoginRuntime, throwRejected, withErrorPrefix } from "./validator.ts";
 
 /** Both names become part of a path, so they may hold only what Kubernetes allows in them. */
 const accountPattern = /^system:serviceaccount:([a-z0-9][a-z0-9-]*):([a-z0-9][a-z0-9.-]*)$/;

@@ -12,21 +12,21 @@
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
 import {
-  type UnindexedAclRecord,
-  type TimeBudgetCharge,
   TimeBudget,
+  type TimeBudgetCharge,
+  type UnindexedAclRecord,
   unauthenticatedCpuShare,
 } from "../../../core/agent/internal.ts";
 import { AgentError, inTurns, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
-import { applyBindingRules, type BindingRule, type Bindings, checkRule, type BindingRuleWithId } from "./binding.ts";
+import { applyBindingRules, type BindingRule, type BindingRuleWithId, type Bindings, checkRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
 import {
+  type AuthMethodValidator,
   type IdentityAttributes,
   type LoginRuntime,
-  withErrorPrefix,
   throwRejected,
-  type AuthMethodValidator,
+  withErrorPrefix,
 } from "./validator.ts";
 
 type Method = Pick<UnindexedAclRecord<"authMethods">, "id" | "type" | "config">;

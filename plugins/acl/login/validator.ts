@@ -1,5 +1,5 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { TimeBudgetCharge, RecordShape } from "../../../core/agent/internal.ts";
+import type { RecordShape, TimeBudgetCharge } from "../../../core/agent/internal.ts";
 import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 
 export type LoginRuntime = Pick<Runtime, "clock" | "httpClient">;

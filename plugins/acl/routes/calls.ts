@@ -1,5 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
-import { type BlockingOptions, type LogIndex, type Rpc, effectiveWait } from "../../../core/agent/internal.ts";
+import { type BlockingOptions, effectiveWait, type LogIndex, type Rpc } from "../../../core/agent/internal.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,

@@ -1,9 +1,11 @@
 /**
  * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
-import { parseLiteralJsonBody, aclResources } from "../../../core/agent/internal.ts";
+import { aclResources, parseLiteralJsonBody } from "../../../core/agent/internal.ts";
 import { hasErrorCode, messageOf } from "../../../core/plugin/mod.ts";
 import {
+  asString,
+  asStructList,
   callerOf,
   decodeAs,
   decodeOrBadRequest,
@@ -12,16 +14,14 @@ import {
   isPretty,
   jsonBodyBytesMax,
   jsonReply,
-  asStructList,
   type Method,
-  readDatacenter,
   type Route,
+  readDatacenter,
   slice,
   string,
   struct,
-  asString,
 } from "../../http/internal.ts";
-import { unknownAccessorMessage, permissionOf, permissionsOf } from "../authorization.ts";
+import { permissionOf, permissionsOf, unknownAccessorMessage } from "../authorization.ts";
 import type { PermissionQuery } from "../requests.ts";
 import { performAclRequest, type RouteContext } from "./calls.ts";
 import { badRequest } from "./json.ts";

@@ -15,9 +15,9 @@ import {
   textReply,
   uint64,
 } from "../../http/internal.ts";
-import { type LegacyDraft, toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
+import { decodeLegacyDraft, encodeLegacyToken, type LegacyDraft, toLegacyTokens } from "../legacy.ts";
 import type { AclResultsByRequestKind } from "../requests.ts";
-import { headersAtIndex, performAclRequest, aclJsonReply, type RouteContext, blockingOptionsField } from "./calls.ts";
+import { aclJsonReply, blockingOptionsField, headersAtIndex, performAclRequest, type RouteContext } from "./calls.ts";
 import { badRequest, decodeBody } from "./json.ts";
 import { aclReadParameters } from "./reads.ts";
 

@@ -1,18 +1,19 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
 import {
   type AclListQueryKind,
-  type AclRecordQueryKind,
-  aclRecordQuery,
   type AclRecordByTable,
+  type AclRecordQueryKind,
   type AclTable,
+  aclRecordQuery,
   datacenterStoresTokens,
   type QueryOf,
   readCacheKey,
-  type TokenRecord,
   requireAtMostOneTokenFilter,
+  type TokenRecord,
 } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
+  buildRenderedReply,
   type HttpReply,
   type HttpRequest,
   isPretty,
@@ -23,11 +24,10 @@ import {
   nonBlockingOptions,
   type ReadParameters,
   readParameters,
-  buildRenderedReply,
   serveShared,
   textReply,
 } from "../../http/internal.ts";
-import { expansionCall, expandToken } from "../expansion.ts";
+import { expandToken, expansionCall } from "../expansion.ts";
 import type { RouteContext } from "./calls.ts";
 import { listItemJson, recordJson } from "./json.ts";
 

@@ -7,17 +7,17 @@ import {
   type HttpRequest,
   jsonBodyBytesMax,
   type Method,
+  type Route,
   readParameters,
   refuseNamespace,
-  type Route,
   textReply,
   timeJson,
 } from "../../http/internal.ts";
 import { encodeReplicationStatus } from "../requests.ts";
-import { headersAtIndex, performAclRequest, aclJsonReply, type RouteContext, blockingOptionsField } from "./calls.ts";
+import { aclJsonReply, blockingOptionsField, headersAtIndex, performAclRequest, type RouteContext } from "./calls.ts";
 import { aclExplainRoutes } from "./explain.ts";
 import { badRequest, bootstrapBodyGoType, decodeBody, loginBodyGoType, recordBodyGoTypes, recordJson } from "./json.ts";
-import { serveExpandedToken, serveAclList, serveAclRecord } from "./reads.ts";
+import { serveAclList, serveAclRecord, serveExpandedToken } from "./reads.ts";
 import { aclTemplateRoutes } from "./templates.ts";
 
 /** A table with its paths, and with the words that Consul's errors have for it. */

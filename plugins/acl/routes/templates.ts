@@ -2,19 +2,19 @@
 import { type Template, templates } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
+  asString,
   HttpError,
   type HttpRequest,
   isPretty,
   jsonReply,
   type Method,
-  readBody,
   type Route,
+  readBody,
   string,
   struct,
-  asString,
 } from "../../http/internal.ts";
-import { rulesText } from "../explain.ts";
 import { validateTemplatedPolicy } from "../admin/sources.ts";
+import { rulesText } from "../explain.ts";
 
 const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });
 const nameSchema = { type: "object", properties: { name: { type: "string", minLength: 1 } }, required: ["name"] };

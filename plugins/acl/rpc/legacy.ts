@@ -1,20 +1,20 @@
 /** The methods of ACL behind the API from before Consul 1.4. */
 import {
   type Call,
-  decodeRaftIndex,
   decodeQueryOptions,
+  decodeRaftIndex,
   encodeListInSteps,
   Fields,
   type NamedHandler,
   readCall,
-  rejectingHandler,
   rejected,
+  rejectingHandler,
   structsField,
   type Value,
   writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
-import { toLegacyTokens, decodeLegacyDraft, encodeLegacyToken } from "../legacy.ts";
+import { decodeLegacyDraft, encodeLegacyToken, toLegacyTokens } from "../legacy.ts";
 import type { AclAdminApi, AclResultsByRequestKind, LegacyRequest } from "../requests.ts";
 import { queryMetaAt } from "./reads.ts";
 

@@ -5,11 +5,11 @@ import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, typ
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";
 import {
   type AclDecisionExplanation,
-  permissionOf,
-  permissionsOf,
   type AuthorizationRequest,
   authorizationRequestOf,
   type PolicySuggestion,
+  permissionOf,
+  permissionsOf,
 } from "../authorization.ts";
 import type { AclAdminApi, PermissionQuery } from "../requests.ts";
 

@@ -1,28 +1,28 @@
 /** Answers the methods of ACL that read records: with "acl:read", or with the secret of a token. */
 import {
   type AclListQueryKind,
-  aclReadMethods,
   type AclRecordByTable,
+  aclReadMethods,
   type BatchReadableAclTable,
+  datacenterStoresTokens,
   decodeQueryOptions,
-  permissionDeniedError,
   encodeAclRecord,
   encodeListInSteps,
   encodeQueryMeta,
   Fields,
   type HandlerContext,
   hiddenSecret,
-  datacenterStoresTokens,
   type LogIndex,
   type NamedHandler,
+  permissionDeniedError,
+  type RpcHandler,
   readHandler,
   readHandlers,
   rejected,
   requestDatacenter,
-  type RpcHandler,
+  rpcNamesByAclTable,
   type Struct,
   unknownTokenError,
-  rpcNamesByAclTable,
 } from "../../../core/agent/internal.ts";
 import { type Clock, inTurns, utf8 } from "../../../core/plugin/mod.ts";
 import { encodeExpansion, expandToken } from "../expansion.ts";

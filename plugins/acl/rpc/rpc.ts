@@ -14,12 +14,12 @@ import {
   type HandlerContext,
   type NamedHandler,
   ownTokenCall,
+  type RpcMethod,
   readCall,
   rejectingHandler,
-  type RpcMethod,
+  rpcNamesByAclTable,
   timeField,
   type Value,
-  rpcNamesByAclTable,
   writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
@@ -28,8 +28,8 @@ import {
   type AclReplicationStatus,
   type AclRequest,
   type AclResultsByRequestKind,
-  type TokenGrantsResolver,
   encodeReplicationStatus,
+  type TokenGrantsResolver,
 } from "../requests.ts";
 import { legacyCall, legacyHandlers } from "./legacy.ts";
 import { permissionQueryCall, permissionQueryHandlers } from "./permission-queries.ts";

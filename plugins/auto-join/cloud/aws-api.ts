@@ -2,9 +2,9 @@
 import { AwsV4Signer } from "aws4fetch";
 import type { Json, StringMap } from "../../../core/plugin/mod.ts";
 import { badResponseError, type FetchContext, fetchBytes, type ProviderRequest, runCancellableSteps } from "../request.ts";
-import { encodeForm, type FormFields, formHeaders, throwConfigError, pageBytesMax, throttleMatcher } from "./cloud.ts";
-import { jsonValueAtPath } from "./fields.ts";
+import { encodeForm, type FormFields, formHeaders, pageBytesMax, throttleMatcher, throwConfigError } from "./cloud.ts";
 import { firstEnv } from "./environment.ts";
+import { jsonValueAtPath } from "./fields.ts";
 import { parseXml } from "./xml.ts";
 
 export interface AwsCredentials {

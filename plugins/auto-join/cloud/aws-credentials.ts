@@ -4,8 +4,8 @@ import { type AwsContext, type AwsCredentials, callAction } from "./aws-api.ts";
 import { fetchContainerCredentials, fetchInstanceCredentials } from "./aws-metadata.ts";
 import { currentProfileName, type Profile, readProfile } from "./aws-profiles.ts";
 import { type FormFields, throwConfigError } from "./cloud.ts";
+import { firstEnv, readText, rethrowWithHint, runCredentialProcess } from "./environment.ts";
 import { jsonValueAtPath, textAt } from "./fields.ts";
-import { rethrowWithHint, runCredentialProcess, readText, firstEnv } from "./environment.ts";
 
 const chainedProfilesMax = 8;
 

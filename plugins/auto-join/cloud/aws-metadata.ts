@@ -3,8 +3,8 @@ import { inNetworks, type Json, type Millis, parseSocketIp } from "../../../core
 import { type FetchContext, fetchJson, fetchText, type ProviderRequest } from "../request.ts";
 import { isEnvTrue } from "./aws-api.ts";
 import { throwConfigError, urlOf } from "./cloud.ts";
+import { firstEnv, metadataRequestOptions, readText } from "./environment.ts";
 import { textAt } from "./fields.ts";
-import { readText, metadataRequestOptions, firstEnv } from "./environment.ts";
 
 const sessionTimeout: Millis = 2000;
 /** Loopback, and the agents of ECS and of EKS Pod Identity. */

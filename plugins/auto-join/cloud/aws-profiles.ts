@@ -1,7 +1,7 @@
 /** ~/.aws/config and ~/.aws/credentials. Libraries for INI would split a profile's name at dots. */
 import type { FetchContext } from "../request.ts";
 import { throwConfigError } from "./cloud.ts";
-import { pathIfExists, homePath, readText, firstEnv } from "./environment.ts";
+import { firstEnv, homePath, pathIfExists, readText } from "./environment.ts";
 
 export type Profile = Readonly<Record<string, string | undefined>>;
 

@@ -1,5 +1,5 @@
 /** The places of this machine where clouds keep credentials. */
-import { emptyBytes, type Json, messageOf, type Millis, type ProcessCommand, text } from "../../../core/plugin/mod.ts";
+import { emptyBytes, type Json, type Millis, messageOf, type ProcessCommand, text } from "../../../core/plugin/mod.ts";
 import { readCredential } from "../files.ts";
 import { requireCapability } from "../needs.ts";
 import type { FetchContext } from "../request.ts";

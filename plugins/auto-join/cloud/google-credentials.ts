@@ -4,18 +4,18 @@ import { importPKCS8 } from "jose/key/import";
 import type { Json } from "../../../core/plugin/mod.ts";
 import { type FetchContext, fetchText, type ProviderRequest } from "../request.ts";
 import { type FormFields, throwConfigError } from "./cloud.ts";
-import { textAt } from "./fields.ts";
-import { fetchToken, exchangeGrant } from "./oauth.ts";
 import {
-  rethrowWithHint,
-  pathIfExists,
+  firstEnv,
   homePath,
   isWindows,
-  parseSecretJson,
-  readText,
   metadataRequestOptions,
-  firstEnv,
+  parseSecretJson,
+  pathIfExists,
+  readText,
+  rethrowWithHint,
 } from "./environment.ts";
+import { textAt } from "./fields.ts";
+import { exchangeGrant, fetchToken } from "./oauth.ts";
 
 const scope = "https://www.googleapis.com/auth/compute.readonly";
 const assertionSeconds = 3600;

@@ -11,9 +11,9 @@ import {
 } from "../../../core/plugin/mod.ts";
 import type { FetchContext, ProviderRequest } from "../request.ts";
 import { throwConfigError } from "./cloud.ts";
-import { jsonValueAtPath, findByField, listAt, textAt } from "./fields.ts";
+import { firstEnv, homePath, isWindows, pathIfExists, readText, runCredentialProcess } from "./environment.ts";
+import { findByField, jsonValueAtPath, listAt, textAt } from "./fields.ts";
 import { bearerHeaders } from "./oauth.ts";
-import { runCredentialProcess, pathIfExists, homePath, isWindows, readText, firstEnv } from "./environment.ts";
 
 const serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount";
 

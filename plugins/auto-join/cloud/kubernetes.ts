@@ -14,8 +14,8 @@ import {
   type Millis,
   piecesInTurns,
 } from "../../../core/plugin/mod.ts";
-import { badResponseError, type FetchContext, fetchBytes, parseResponse, type ProviderRequest } from "../request.ts";
-import { collectFromPages, fetchPage, type FormFields, type Page, urlOf } from "./cloud.ts";
+import { badResponseError, type FetchContext, fetchBytes, type ProviderRequest, parseResponse } from "../request.ts";
+import { collectFromPages, type FormFields, fetchPage, type Page, urlOf } from "./cloud.ts";
 import { jsonValueAtPath, textAt } from "./fields.ts";
 import { apiServerRequest } from "./kubeconfig.ts";
 

@@ -1,6 +1,6 @@
 /** The instances of one service, put together from records that may come in several packets. */
 import { type Address, type DecodedDnsRecord, dnsRecordTypes, formatAddress, type StringMap } from "../../../core/plugin/mod.ts";
-import { isLoopback, isInNetworks } from "./mdns.ts";
+import { isInNetworks, isLoopback } from "./mdns.ts";
 
 const instancesMax = 256;
 /** No address, groups, and link-local addresses, whose zone a record cannot tell. */

@@ -3,9 +3,9 @@ import { type AwsContext, callAction, signedRequest } from "../cloud/aws-api.ts"
 import { awsCredentials } from "../cloud/aws-credentials.ts";
 import { detectRegion } from "../cloud/aws-metadata.ts";
 import { currentProfileName, readProfile } from "../cloud/aws-profiles.ts";
-import { fetchPage, type Page, pagedResultsMax, collectFromPages } from "../cloud/cloud.ts";
+import { collectFromPages, fetchPage, type Page, pagedResultsMax } from "../cloud/cloud.ts";
+import { firstEnv, rethrowWithHint } from "../cloud/environment.ts";
 import { findByField, listAt, textAt } from "../cloud/fields.ts";
-import { rethrowWithHint, firstEnv } from "../cloud/environment.ts";
 import type { FetchContext } from "../request.ts";
 
 const instancesPerPage = 500;

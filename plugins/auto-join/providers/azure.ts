@@ -1,9 +1,9 @@
 import type { DiscoveryOptions, DiscoveryProvider } from "../../../core/plugin/mod.ts";
-import { type FetchContext, linkedPageRequest, type ProviderRequest } from "../request.ts";
-import { fetchPage, type FormFields, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
-import { bearerHeaders, fetchToken, exchangeGrant } from "../cloud/oauth.ts";
-import { rethrowWithHint, readText, metadataRequestOptions, firstEnv } from "../cloud/environment.ts";
+import { collectFromPages, type FormFields, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
+import { firstEnv, metadataRequestOptions, readText, rethrowWithHint } from "../cloud/environment.ts";
 import { listAt, textAt } from "../cloud/fields.ts";
+import { bearerHeaders, exchangeGrant, fetchToken } from "../cloud/oauth.ts";
+import { type FetchContext, linkedPageRequest, type ProviderRequest } from "../request.ts";
 
 /** The version in which Azure documents the interfaces of scale sets. */
 const apiVersion = "2018-10-01";

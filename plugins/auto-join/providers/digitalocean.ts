@@ -1,8 +1,8 @@
-import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import { collectFromPages, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
+import { firstEnv } from "../cloud/environment.ts";
 import { findByField, listAt, textAt } from "../cloud/fields.ts";
 import { bearerHeaders } from "../cloud/oauth.ts";
-import { firstEnv } from "../cloud/environment.ts";
-import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { linkedPageRequest } from "../request.ts";
 
 const dropletsPerPage = 200;

@@ -1,7 +1,7 @@
 /** `provider=dns`: the A and AAAA records of a name. */
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
-import { openResolver, dnsServerOption } from "../resolver.ts";
+import { dnsServerOption, openResolver } from "../resolver.ts";
 
 export const provider: DiscoveryProvider = {
   name: "dns",

@@ -1,6 +1,7 @@
 /** `provider=file`: a file lists the addresses, and may change while the agent runs. */
-import { listBytesMax, parseAddressList } from "../address-list.ts";
+
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import { listBytesMax, parseAddressList } from "../address-list.ts";
 import { readBounded } from "../files.ts";
 
 export const provider: DiscoveryProvider = {

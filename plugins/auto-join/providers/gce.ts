@@ -1,15 +1,15 @@
 import { type DiscoveryOptions, type DiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
 import {
+  collectFromPages,
   type FormFields,
-  throwConfigError,
   type Page,
   pageBytesMax,
-  collectFromPages,
   throttleMatcher,
+  throwConfigError,
   urlOf,
 } from "../cloud/cloud.ts";
 import { jsonValueAtPath, listAt, textAt } from "../cloud/fields.ts";
-import { googleToken, detectProject } from "../cloud/google-credentials.ts";
+import { detectProject, googleToken } from "../cloud/google-credentials.ts";
 import { bearerHeaders } from "../cloud/oauth.ts";
 import { badResponseError, fetchJson } from "../request.ts";
 

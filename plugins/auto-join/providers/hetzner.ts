@@ -1,8 +1,8 @@
 import type { DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
-import { fetchPage, throwConfigError, type Page, collectFromPages, urlOf } from "../cloud/cloud.ts";
+import { collectFromPages, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
+import { firstEnv } from "../cloud/environment.ts";
 import { jsonValueAtPath, listAt, textAt } from "../cloud/fields.ts";
 import { bearerHeaders } from "../cloud/oauth.ts";
-import { firstEnv } from "../cloud/environment.ts";
 
 const serversPerPage = 50;
 

@@ -1,6 +1,7 @@
 /** `provider=http`: a URL answers with JSON that has the addresses somewhere in it. */
-import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
+
 import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
 import { valuesAt } from "../json-path.ts";
 import { badResponseError, fetchJson } from "../request.ts";
 

@@ -1,5 +1,5 @@
 import { type DiscoveryProvider, formatAddress, type Json, parseBool } from "../../../core/plugin/mod.ts";
-import { throwConfigError, collectFromPages } from "../cloud/cloud.ts";
+import { collectFromPages, throwConfigError } from "../cloud/cloud.ts";
 import { findByField, listAt, textAt } from "../cloud/fields.ts";
 import { collectionRequest, pageReader } from "../cloud/kubernetes.ts";
 

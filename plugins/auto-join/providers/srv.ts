@@ -1,7 +1,7 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
 import { AgentError, type DiscoveryOptions, type DiscoveryProvider, mapConcurrently } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
-import { openResolver, dnsServerOption } from "../resolver.ts";
+import { dnsServerOption, openResolver } from "../resolver.ts";
 
 const targetsMax = 64;
 const targetAddressesMax = 8;

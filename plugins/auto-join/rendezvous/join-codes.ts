@@ -2,23 +2,24 @@
  * The rendezvous server as the issuer of join codes. The admin's command makes the code,
  * so the rendezvous server sees neither its secret nor the gossip key. Each use gets its own token.
  */
-import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
+
 import {
   openRequest,
-  type VerifiedRedeemRequest,
   type RedeemResponse,
   redeemPath,
+  type VerifiedRedeemRequest,
 } from "../../../core/acl/join-code-exchange.ts";
 import {
-  joinCodeIdPattern,
   type JoinCodeRecord,
+  joinCodeIdPattern,
   joinCodesMax,
-  toListedJoinCode,
   statusOf,
-  validateJoinCodeLimits,
+  toListedJoinCode,
   tooManyJoinCodesMessage,
+  validateJoinCodeLimits,
   withJoinCodeUseCounted,
 } from "../../../core/catalog/model/join-code-records.ts";
+import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";

@@ -2,9 +2,9 @@
 import { anonymousToken, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { indentJson, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import type { AclKindDescriptor } from "./acl.ts";
-import { indentedBlock, labelledLines, hashAndIndexFields, pickFields, grantLines } from "./print.ts";
 import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
+import type { AclKindDescriptor } from "./acl.ts";
+import { grantLines, hashAndIndexFields, indentedBlock, labelledLines, pickFields } from "./print.ts";
 
 /** The columns at which values begin. */
 const widths = { usual: 14, authMethod: 15, token: 18 };

@@ -3,10 +3,10 @@ import { translateRules } from "../../../core/acl/translate.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import type { Api } from "../api/api.ts";
+import { recordListOf, textOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import { tokenDescriptor } from "./kinds.ts";
-import { resolveIdPrefix, readRecord } from "./records.ts";
-import { recordListOf, textOf } from "../api/fields.ts";
+import { readRecord, resolveIdPrefix } from "./records.ts";
 
 /** The token's own rules. `id` is its secret, or its accessor or the beginning of that. */
 export async function legacyRulesOf(api: Api, id: string, isSecret: boolean): Promise<string> {

@@ -2,9 +2,9 @@
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { fromBase64, toHex } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import { type Call, CommandError, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
-import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 export const printFlags = {
   format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },

@@ -4,9 +4,9 @@ import { goQuote } from "../../../core/go/text.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { type Api, parseJsonBody } from "../api/api.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import { type AclKindDescriptor, nounOf } from "./acl.ts";
-import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 const uuidLength = 36;
 

@@ -1,5 +1,6 @@
 /** The flags that give permissions to a token or a role, and the lists that they stand for. */
 import { goQuote } from "../../../core/go/text.ts";
+import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, listFlag } from "../flags.ts";
 import type { AclKindDescriptor } from "./acl.ts";
@@ -7,7 +8,6 @@ import { policyDescriptor, roleDescriptor } from "./kinds.ts";
 import { resolveIdPrefix } from "./records.ts";
 import { templatedPoliciesOf, templateFlags } from "./templates.ts";
 import type { AclCall } from "./verbs.ts";
-import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const grantFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),

@@ -1,10 +1,10 @@
 /** Reads templated policies from flags, or from a file. */
 import { fileText } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { type FlagValues, listFlag, textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const templateFlags = {
   "templated-policy": textFlag(

@@ -1,13 +1,13 @@
 /** Makes the commands that every kind of ACL record has. */
 import { goQuote } from "../../../core/go/text.ts";
 import { type Api, openApi } from "../api/api.ts";
+import { type Fields, textOf } from "../api/fields.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, type LoadedCommand, orFail, refuseArguments, printLine } from "../command.ts";
+import { type Call, CommandError, type LoadedCommand, orFail, printLine, refuseArguments } from "../command.ts";
 import { type Flags, type FlagValues, textFlag } from "../flags.ts";
 import { type AclKindDescriptor, nounOf } from "./acl.ts";
 import { createPrinter, printFlags } from "./print.ts";
 import { findPolicyOrRoleId, listRecords, readRecord, sendAclRequest } from "./records.ts";
-import { type Fields, textOf } from "../api/fields.ts";
 
 /** A call with its way to the agent, and to the terminal. */
 export type AclCall<Own extends Flags> = Call<Own> & { readonly api: Api; readonly print: ReturnType<typeof createPrinter> };

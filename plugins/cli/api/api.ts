@@ -3,15 +3,7 @@
  * parses the JSON. Errors have the texts of Consul's Go client, because people search for these
  * texts and scripts match them.
  */
-import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
-import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
-import type { WatchResponse } from "../../watches/extension.ts";
-import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
-import { printError } from "../command.ts";
-import type { CliContext } from "../context.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
+
 import { parseExactJson } from "../../../core/go/json.ts";
 import {
   encodeQuery,
@@ -21,6 +13,15 @@ import {
   isUncleanPath,
   type QueryParameters,
 } from "../../../core/go/url.ts";
+import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
+import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import type { WatchResponse } from "../../watches/extension.ts";
+import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
+import { printError } from "../command.ts";
+import type { CliContext } from "../context.ts";
 
 /**
  * A request failed, or its answer had another status than 200. The message is that of Consul's

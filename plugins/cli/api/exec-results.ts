@@ -5,8 +5,8 @@
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Api, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Api, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import { readPairs } from "./kv.ts";
 
 export type ExecResult =

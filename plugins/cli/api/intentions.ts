@@ -1,9 +1,9 @@
 /** Intentions by ID, which every version of Consul understands, and by names if they have none. */
 import {
-  type IntentionEnds,
-  type IntentionEnd,
-  parseEnd,
   endsFromWireFields,
+  type IntentionEnd,
+  type IntentionEnds,
+  parseEnd,
   sameEnd,
   sameEnds,
 } from "../../../core/connect/intentions.ts";

@@ -1,7 +1,7 @@
 /** The flag -node of commands that can be carried out by another agent, and their requests. */
 import { CommandError, orFail } from "../command.ts";
-import { ApiError } from "./api.ts";
 import { textFlag } from "../flags.ts";
+import { ApiError } from "./api.ts";
 
 export const nodeFlag = {
   node: textFlag("Ask the agent of this node, instead of the local one.", "name"),

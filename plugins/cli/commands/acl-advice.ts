@@ -1,12 +1,12 @@
 /** `consul acl explain` and `consul acl suggest`, which Consul does not have. */
 import { tokenDescriptor } from "../acl/kinds.ts";
-import { indentedBlock, labelledLines, createPrinter, printFlags } from "../acl/print.ts";
+import { createPrinter, indentedBlock, labelledLines, printFlags } from "../acl/print.ts";
 import { resolveIdPrefix } from "../acl/records.ts";
 import { openApi } from "../api/api.ts";
+import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import { textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 
 const flags = {
   "accessor-id": textFlag('Ask about another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),

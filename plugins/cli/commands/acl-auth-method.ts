@@ -7,19 +7,19 @@ import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { authMethodDescriptor } from "../acl/kinds.ts";
 import {
   type AclCall,
-  type RecordSelector,
   defineCreateCommand,
   defineDeleteCommand,
-  requireFlags,
   defineListCommand,
-  fieldsToUpdate,
   defineReadCommand,
   defineUpdateCommand,
+  fieldsToUpdate,
+  type RecordSelector,
+  requireFlags,
 } from "../acl/verbs.ts";
+import { type Fields, fieldsOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { textFlag } from "../flags.ts";
-import { type Fields, fieldsOf } from "../api/fields.ts";
 
 const nameFlag = { name: textFlag("The name of the auth method.", "name") };
 

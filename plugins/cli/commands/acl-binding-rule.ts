@@ -4,18 +4,18 @@ import { bindingRuleDescriptor } from "../acl/kinds.ts";
 import { resolveIdPrefix } from "../acl/records.ts";
 import { variablesOf } from "../acl/templates.ts";
 import {
-  type RecordSelector,
   defineCreateCommand,
   defineDeleteCommand,
-  requireFlags,
   defineListCommand,
-  fieldsToUpdate,
   defineReadCommand,
   defineUpdateCommand,
+  fieldsToUpdate,
+  type RecordSelector,
+  requireFlags,
 } from "../acl/verbs.ts";
+import type { Fields } from "../api/fields.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, textFlag } from "../flags.ts";
-import type { Fields } from "../api/fields.ts";
 
 const idFlag = { id: textFlag("The ID of the binding rule, or the beginning of it.", "id") };
 const methodFlag = { method: textFlag("The name of the auth method.", "name") };

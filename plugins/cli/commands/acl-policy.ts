@@ -8,16 +8,16 @@ import {
   byIdOrName,
   defineCreateCommand,
   defineDeleteCommand,
-  requireFlags,
   defineListCommand,
-  fieldsToUpdate,
   defineReadCommand,
   defineUpdateCommand,
+  fieldsToUpdate,
+  requireFlags,
 } from "../acl/verbs.ts";
+import type { Fields } from "../api/fields.ts";
 import { CommandError } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
-import type { Fields } from "../api/fields.ts";
 
 const chooser = byIdOrName(policyDescriptor);
 

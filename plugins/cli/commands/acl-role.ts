@@ -7,11 +7,11 @@ import {
   byIdOrName,
   defineCreateCommand,
   defineDeleteCommand,
-  requireFlags,
   defineListCommand,
-  fieldsToUpdate,
   defineReadCommand,
   defineUpdateCommand,
+  fieldsToUpdate,
+  requireFlags,
 } from "../acl/verbs.ts";
 import { CommandError } from "../command.ts";
 

@@ -5,9 +5,9 @@ import { indentedBlock, labelledLines } from "../acl/print.ts";
 import { sendAclRequest } from "../acl/records.ts";
 import { templatedPoliciesOf, templateFlags } from "../acl/templates.ts";
 import { aclCommand, requireFlags } from "../acl/verbs.ts";
+import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import { textFlag } from "../flags.ts";
-import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
 
 const name = textFlag("The name of the templated policy.", "name");
 const labelWidth = 17;

@@ -4,21 +4,21 @@ import { withoutEmpty } from "../../../core/types/json.ts";
 import { descriptionFlag } from "../acl/acl.ts";
 import { roleDescriptor, tokenDescriptor } from "../acl/kinds.ts";
 import { indentedBlock } from "../acl/print.ts";
-import { resolveIdPrefix, readRecord, sendAclRequest } from "../acl/records.ts";
-import { roleFlags, grantFlags, grantListsOf, updateGrantLists } from "../acl/sources.ts";
+import { readRecord, resolveIdPrefix, sendAclRequest } from "../acl/records.ts";
+import { grantFlags, grantListsOf, roleFlags, updateGrantLists } from "../acl/sources.ts";
 import { templateUpdateFlags } from "../acl/templates.ts";
 import {
   type AclCall,
   aclCommand,
-  type RecordSelector,
   defineCreateCommand,
   defineDeleteCommand,
   defineListCommand,
   defineUpdateCommand,
+  type RecordSelector,
 } from "../acl/verbs.ts";
+import { type Fields, recordListOf, textOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
-import { type Fields, recordListOf, textOf } from "../api/fields.ts";
 
 const idFlags = {
   "accessor-id": textFlag('The AccessorID of the token, the beginning of it, or "anonymous".', "id"),

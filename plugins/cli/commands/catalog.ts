@@ -1,11 +1,12 @@
 /** `consul catalog`: lists datacenters, nodes and services. */
-import { openApi } from "../api/api.ts";
-import { allSharedFlags, clientAndServerFlags, partitionFlags } from "../client-flags.ts";
-import { printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
+
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { formatRecord, formatTable } from "../table.ts";
+import { openApi } from "../api/api.ts";
+import { type Fields, fieldText, recordListOf } from "../api/fields.ts";
+import { allSharedFlags, clientAndServerFlags, partitionFlags } from "../client-flags.ts";
+import { defineCommand, orFail, printError, printLine, refuseArguments } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { fieldText, type Fields, recordListOf } from "../api/fields.ts";
+import { formatRecord, formatTable } from "../table.ts";
 
 const datacenters = defineCommand({
   usage: "consul catalog datacenters [options]",

@@ -1,13 +1,14 @@
 /** `consul checks`: lists health checks, shows how their runs went, and runs them. */
+
+import { httpRequestOf } from "../../../core/api/repair.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { openApi, parseJsonBody } from "../api/api.ts";
+import { fieldText } from "../api/fields.ts";
 import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, refuseArguments, printLine } from "../command.ts";
-import { formatRecord, formatTable } from "../table.ts";
+import { type Call, CommandError, defineCommand, printError, printLine, refuseArguments } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { httpRequestOf } from "../../../core/api/repair.ts";
-import { fieldText } from "../api/fields.ts";
+import { formatRecord, formatTable } from "../table.ts";
 
 const list = defineCommand({
   usage: "consul checks list [options]",

@@ -1,13 +1,14 @@
 /** `consul connect ca`: shows and changes the configuration of the certificate authority. */
+
+import { parseExactJson } from "../../../core/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { type Bytes, fileText, utf8 } from "../../../core/types/bytes.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
+import { fieldsOf } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { parseExactJson } from "../../../core/go/json.ts";
-import { type Bytes, fileText, utf8 } from "../../../core/types/bytes.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { fieldsOf } from "../api/fields.ts";
 
 const getConfig = defineCommand({
   usage: "consul connect ca get-config [options]",

@@ -1,11 +1,11 @@
 /** `consul connect expose`: adds a service to an ingress gateway, and lets the gateway call it. */
 import type { ConfigEntry, IngressListener } from "../../../core/connect/config-entries.ts";
-import { endsToWireFields, type IntentionEnds, type IntentionEnd, parseEnd } from "../../../core/connect/intentions.ts";
+import { endsToWireFields, type IntentionEnd, type IntentionEnds, parseEnd } from "../../../core/connect/intentions.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openOperatorApi, parseJsonBody } from "../api/api.ts";
-import { intentionEndpoint, createIntention, findIntention } from "../api/intentions.ts";
+import { createIntention, findIntention, intentionEndpoint } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";

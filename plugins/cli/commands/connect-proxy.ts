@@ -5,16 +5,16 @@ import { formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { sameName } from "../../../core/types/names.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { listFlag, switchFlag, textFlag } from "../flags.ts";
 import { createAgentLink, registrationPath } from "../proxy/link.ts";
-import { type ProxyPlan, planOfFlags, planOfRegistration, type ProxyRegistration } from "../proxy/plan.ts";
+import { type ProxyPlan, type ProxyRegistration, planOfFlags, planOfRegistration } from "../proxy/plan.ts";
 import { MeshProxy } from "../proxy/proxy.ts";
 import { stayRegistered } from "../proxy/registration.ts";
 import type { ProxyOptions } from "../proxy/relay.ts";
-import { listFlag, switchFlag, textFlag } from "../flags.ts";
-import { sameName } from "../../../core/types/names.ts";
 
 const flags = {
   "sidecar-for": { ...textFlag("Run the registered sidecar of this service.", "id"), env: "CONNECT_SIDECAR_FOR" },

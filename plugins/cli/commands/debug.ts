@@ -6,7 +6,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import { isObject } from "../../../core/types/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { allTargets, captureDebugFiles } from "../debug/debug.ts";
 import { type DebugFile, writeArchive, writeFolder } from "../debug/output.ts";
 import { listFlag, textFlag } from "../flags.ts";

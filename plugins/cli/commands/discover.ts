@@ -3,8 +3,8 @@ import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, DiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import { defineCommand, orFail, printLine } from "../command.ts";
 import { joinDiscoveryArguments, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
-import { formatTable } from "../table.ts";
 import { switchFlag } from "../flags.ts";
+import { formatTable } from "../table.ts";
 
 export const command = defineCommand({
   usage: 'consul discover [options] [NAME | "provider=NAME key=value ..."]',

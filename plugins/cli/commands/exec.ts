@@ -2,22 +2,22 @@
  * `consul exec`: runs a command on many nodes at the same time, and shows what each of them prints.
  */
 import { isUncleanPath } from "../../../core/go/url.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { pause } from "../../../core/ports/clock.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { text, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, printLine, withoutLeadingSlash } from "../command.ts";
-import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { deletePairs, writePair } from "../api/kv.ts";
-import { createLockSession, type LockSession } from "../lock/session.ts";
-import { switchFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
+import { deletePairs, writePair } from "../api/kv.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
+import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
+import { switchFlag } from "../flags.ts";
+import { createLockSession, type LockSession } from "../lock/session.ts";
 
 const flags = {
   ...filterFlags,

@@ -1,8 +1,9 @@
 /** `consul info`: shows the agent's internal counters, to help investigate a problem. */
+
+import { isObject } from "../../../core/types/json.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { isObject } from "../../../core/types/json.ts";
 
 export const command = defineCommand({
   usage: "consul info [options]",

@@ -1,14 +1,23 @@
 /** `consul intention`: which services may connect to which. */
+
+import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
+import { parseJson } from "../../../core/go/json.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { fileText, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
 import { isObject } from "../../../core/types/json.ts";
+import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
 import { openApi } from "../api/api.ts";
+import { fieldsOf } from "../api/fields.ts";
 import {
   type ApiIntention,
-  endpointFromArguments,
-  intentionEndpoint,
   createIntention,
-  intentionEndText,
+  endpointFromArguments,
   findIntention,
+  intentionEndpoint,
+  intentionEndText,
   intentionFrom,
   intentionLine,
   intentionsFrom,
@@ -16,18 +25,10 @@ import {
   sourceAndDestinationText,
 } from "../api/intentions.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
-import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
-import { parseJson } from "../../../core/go/json.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { goQuote } from "../../../core/go/text.ts";
-import { fileText, utf8 } from "../../../core/types/bytes.ts";
+import { type Call, CommandError, defineCommand, orFail, printLine, refuseArguments } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
 import { switchFlag } from "../flags.ts";
-import type { EpochMillis } from "../../../core/types/ids.ts";
-import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
 import { formatTable } from "../table.ts";
-import { fieldsOf } from "../api/fields.ts";
 
 const check = defineCommand({
   usage: "consul intention check [options] SRC DST",

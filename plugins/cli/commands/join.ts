@@ -1,11 +1,12 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
-import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+
 import { rejectJoinCodeAsAddress } from "../../../core/acl/join-code.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags, partitionFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
-import { joinDiscoveryArguments, hasProviderKey, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
+import { type Call, CommandError, defineCommand, printError, printLine } from "../command.ts";
+import { hasProviderKey, joinDiscoveryArguments, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";
 
 const flags = {

@@ -2,15 +2,16 @@
  * `consul keyring`: lists, installs, changes and removes the keys that encrypt gossip, in the pools
  * of all datacenters.
  */
+
+import type { QueryParameters } from "../../../core/go/url.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, printLine } from "../command.ts";
-import { commandHelp } from "../command-help.ts";
-import type { QueryParameters } from "../../../core/go/url.ts";
-import { switchFlag, textFlag } from "../flags.ts";
 import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
+import { clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, printError, printLine } from "../command.ts";
+import { commandHelp } from "../command-help.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 
 const flags = {
   install: textFlag("Install a key on all members. It decrypts from then on.", "key"),

@@ -1,8 +1,8 @@
 /** `consul kv delete`: deletes one key, or all keys with a prefix. */
 import { type Api, openApi } from "../api/api.ts";
+import { deletePairs, readKeys } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, keyArgument, orFail, printLine } from "../command.ts";
-import { deletePairs, readKeys } from "../api/kv.ts";
 import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({

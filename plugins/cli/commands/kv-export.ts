@@ -1,10 +1,11 @@
 /** `consul kv export`: prints all pairs with a prefix as JSON that `kv import` can read. */
+
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { toBase64 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
+import { type KvPair, receivePairs } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } from "../command.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { type KvPair, receivePairs } from "../api/kv.ts";
 
 export const command = defineCommand({
   usage: "consul kv export [options] [PREFIX]",

@@ -1,11 +1,11 @@
 /** `consul kv get`: prints one value, all pairs with a prefix, or only their keys. */
 import { type Bytes, concat, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
+import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } from "../command.ts";
-import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
-import { formatRecord } from "../table.ts";
 import { switchFlag } from "../flags.ts";
+import { formatRecord } from "../table.ts";
 
 export const command = defineCommand({
   usage: "consul kv get [options] [KEY_OR_PREFIX]",

@@ -1,14 +1,15 @@
 /** `consul kv history`, `kv diff` and `kv restore`: the earlier versions of a key. */
+
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { concat, equalBytes, strictText, utf8 } from "../../../core/types/bytes.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
-import { type Call, CommandError, defineCommand, keyArgument, orFail, refuseArguments, printLine } from "../command.ts";
 import { type KvPair, pairOf, readPairs, writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { formatTable } from "../table.ts";
+import { type Call, CommandError, defineCommand, keyArgument, orFail, printLine, refuseArguments } from "../command.ts";
 import { switchFlag } from "../flags.ts";
-import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
+import { formatTable } from "../table.ts";
 
 const flags = {
   all: switchFlag("With -enable or -disable: all keys, instead of a prefix."),

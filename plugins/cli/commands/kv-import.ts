@@ -1,13 +1,14 @@
 /** `consul kv import`: writes the pairs that `kv export` has printed into the store. */
-import { type Bytes, fromBase64, fileText } from "../../../core/types/bytes.ts";
+
+import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
+import { type DecodedFields, decodeAs, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { type Bytes, fileText, fromBase64 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { openApi } from "../api/api.ts";
+import { writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
-import { type DecodedFields, decodeAs, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
-import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
-import { writePair } from "../api/kv.ts";
 import { textFlag } from "../flags.ts";
 
 export const command = defineCommand({

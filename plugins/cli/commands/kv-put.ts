@@ -4,10 +4,10 @@
  */
 import { fromBase64, text, utf8 } from "../../../core/types/bytes.ts";
 import { openApi } from "../api/api.ts";
+import { writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { readDataArgument } from "../data-argument.ts";
-import { writePair } from "../api/kv.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({

@@ -2,25 +2,26 @@
  * `consul lock`: runs a program while holding a lock, or a slot of a semaphore, and stops the
  * program if it loses the lock.
  */
+
+import { isUncleanPath } from "../../../core/go/url.ts";
+import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { isUncleanPath } from "../../../core/go/url.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
 import { openApi } from "../api/api.ts";
 import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, printLine, withoutLeadingSlash } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
+import { switchFlag, textFlag } from "../flags.ts";
 import { acquire, type Lockable, release } from "../lock/acquisition.ts";
 import { runWithLock } from "../lock/holding.ts";
-import { PreviousHolders } from "../lock/predecessors.ts";
 import { Lock } from "../lock/lock.ts";
-import { createLockSession, type LockSession, cleanupTimeout } from "../lock/session.ts";
+import { PreviousHolders } from "../lock/predecessors.ts";
 import { Semaphore } from "../lock/semaphore.ts";
-import { switchFlag, textFlag } from "../flags.ts";
+import { cleanupTimeout, createLockSession, type LockSession } from "../lock/session.ts";
 
 const flags = {
   "child-exit-code": switchFlag("Exit with 2 when the child failed; otherwise that is not looked at."),

@@ -3,13 +3,13 @@ import { fileText, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { sendAclRequest } from "../acl/records.ts";
 import { requireFlags } from "../acl/verbs.ts";
 import { Api } from "../api/api.ts";
+import { textOf } from "../api/fields.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { clientSettings } from "../client-settings.ts";
 import { CommandError, defineCommand, orFail, refuseArguments } from "../command.ts";
 import type { CliContext } from "../context.ts";
-import { isPipeOrDevice } from "../output-path.ts";
 import { textFlag } from "../flags.ts";
-import { textOf } from "../api/fields.ts";
+import { isPipeOrDevice } from "../output-path.ts";
 
 export const command = defineCommand({
   usage: "consul login [options]",

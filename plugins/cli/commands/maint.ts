@@ -3,13 +3,13 @@
  * discovery, or ends that mode.
  */
 import { goQuote } from "../../../core/go/text.ts";
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { type Api, openApi } from "../api/api.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
 import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { fieldText, fieldsOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul maint [options]",

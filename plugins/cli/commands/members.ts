@@ -1,15 +1,16 @@
 /** `consul members`: lists the members of the gossip pool as the agent sees them. */
+
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { compileRegex } from "../../../core/go/regexp.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
+import { type ExactJson, isObject } from "../../../core/types/json.ts";
 import { type Api, openApi } from "../api/api.ts";
+import { fieldsOf } from "../api/fields.ts";
 import { clientFlags, partitionFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { compileRegex } from "../../../core/go/regexp.ts";
-import { formatTable } from "../table.ts";
 import { formatSuspicionEvidence } from "../evidence-table.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { fieldsOf } from "../api/fields.ts";
+import { formatTable } from "../table.ts";
 
 const flags = {
   detailed: switchFlag("Print all tags of each member instead of the columns made from them."),

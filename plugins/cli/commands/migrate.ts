@@ -3,40 +3,40 @@
  */
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
 import {
-  openArchive,
   dryRunRestore,
   formatDroppedRecords,
+  openArchive,
   requireRestorable,
-  verifyArchive,
   rewriteArchiveMeta,
+  verifyArchive,
 } from "../../../core/archive/verify.ts";
 import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import {
   consulPeersInfoPhrase,
-  migrationSnapshotPath,
   consulStartBlockerFile,
+  migrationSnapshotPath,
   termAfterMove,
 } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine, refuseArguments } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { switchFlag } from "../flags.ts";
+import { encodeEmptyLog } from "../migrate/bolt.ts";
 import {
   configurationFlags,
   loadServerSettings,
   requireAcceptedSettings,
   type ServerSettings,
 } from "../migrate/configuration.ts";
-import { encodeEmptyLog } from "../migrate/bolt.ts";
 import { Crc64 } from "../migrate/crc64.ts";
 import { writeFileAtomically } from "../migrate/directory.ts";
 import { lossesOfSecondaries, readFederation } from "../migrate/federation.ts";
 import { listDirectory } from "../migrate/logs.ts";
 import { type MigrationOptions, migrateDataDirectory, savedAt } from "../migrate/move.ts";
-import { SnapshotInventory, report, virtualIpsNote } from "../migrate/report.ts";
+import { report, SnapshotInventory, virtualIpsNote } from "../migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../migrate/save.ts";
 import { undoMove } from "../migrate/undo.ts";
 import { fileArgument, ownerOnlyMode, readSnapshotFile, saveVerifiedSnapshot, warnOfUnsupportedEntries } from "./snapshot.ts";

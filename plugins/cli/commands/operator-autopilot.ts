@@ -1,14 +1,15 @@
 /** `consul operator autopilot`: the settings of autopilot, and the health of the servers. */
-import { type Api, openOperatorApi } from "../api/api.ts";
-import { goQuote } from "../../../core/go/text.ts";
-import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
+
 import { formatDuration } from "../../../core/go/duration.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { type Api, openOperatorApi } from "../api/api.ts";
+import { type Fields, fieldsOf, fieldText } from "../api/fields.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";
-import { fieldText, type Fields, fieldsOf } from "../api/fields.ts";
 
 const autopilotPath = "/v1/operator/autopilot/configuration";
 

@@ -1,10 +1,10 @@
 /** `consul operator raft`: lists and removes peers, and transfers the leadership. */
 import { openOperatorApi } from "../api/api.ts";
+import { type Fields, fieldsOf, fieldText, recordListOf } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { formatTable } from "../table.ts";
 import { textFlag } from "../flags.ts";
-import { fieldText, type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
+import { formatTable } from "../table.ts";
 
 const listPeers = defineCommand({
   usage: "consul operator raft list-peers [options]",

@@ -1,11 +1,11 @@
 /** `consul operator usage instances`: counts services and their instances. */
 import type { ExactJson } from "../../../core/types/json.ts";
 import { openOperatorApi } from "../api/api.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
-import { formatRecord } from "../table.ts";
-import { switchFlag } from "../flags.ts";
 import { fieldsOf } from "../api/fields.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail, printLine, refuseArguments } from "../command.ts";
+import { switchFlag } from "../flags.ts";
+import { formatRecord } from "../table.ts";
 
 export const command = defineCommand({
   usage: "consul operator usage instances [options]",

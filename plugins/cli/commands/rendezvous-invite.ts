@@ -1,15 +1,16 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
-import { detectAdvertiseAddress } from "../../../core/config/addresses/addresses.ts";
-import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
+
 import { urlCharactersMax } from "../../../core/acl/join-code.ts";
 import { createCode, sealGrantForRendezvous } from "../../../core/acl/join-code-exchange.ts";
 import type { JoinCodeLimits, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
+import { detectAdvertiseAddress } from "../../../core/config/addresses/addresses.ts";
+import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import { fromBase64, text } from "../../../core/types/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
+import { textFlag } from "../flags.ts";
 import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
 import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
 import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
-import { textFlag } from "../flags.ts";
 
 const flags = {
   datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },

@@ -1,8 +1,9 @@
 /** `consul rendezvous token`: creates, lists and revokes the tokens of a rendezvous server. */
-import { CommandError, defineCommand, orFail, refuseArguments, printLine } from "../command.ts";
-import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
-import { textFlag } from "../flags.ts";
+
 import type { TokenInfo } from "../../auto-join/rendezvous/extension.ts";
+import { CommandError, defineCommand, orFail, printLine, refuseArguments } from "../command.ts";
+import { textFlag } from "../flags.ts";
+import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
 import { formatTable } from "../table.ts";
 
 const create = defineCommand({

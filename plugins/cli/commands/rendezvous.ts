@@ -7,6 +7,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { listFlag, textFlag } from "../flags.ts";
 import {
   adminFile,
   adminTokenVariable,
@@ -14,7 +15,6 @@ import {
   dataDirectoryOf,
   withRendezvousDirectory,
 } from "../rendezvous/rendezvous.ts";
-import { listFlag, textFlag } from "../flags.ts";
 
 const flags = {
   "data-dir": dataDirectoryFlag,

@@ -1,13 +1,14 @@
 /** `consul rtt`: estimates the round-trip time between two nodes from their network coordinates. */
-import { sameName } from "../../../core/types/names.ts";
+
 import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { sameName } from "../../../core/types/names.ts";
 import { type Api, openApi } from "../api/api.ts";
+import { type Fields, fieldsOf, fieldText, recordListOf } from "../api/fields.ts";
 import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
 import { switchFlag } from "../flags.ts";
-import { fieldText, type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 
 export const command = defineCommand({
   usage: "consul rtt [options] node1 [node2]",

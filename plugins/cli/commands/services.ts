@@ -1,20 +1,21 @@
 /** `consul services`: registers services with the local agent, and removes them. */
-import { goQuote } from "../../../core/go/text.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { openApi, parseJsonBody } from "../api/api.ts";
-import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
+
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { configFilesAt, loadServicesFromFile } from "../../../core/config/load.ts";
-import { messageOf } from "../../../core/types/errors.ts";
-import type { CliContext } from "../context.ts";
-import { registrationBody } from "../service-registration.ts";
-import { atoi } from "../../../core/go/numbers.ts";
-import { listFlag, textFlag } from "../flags.ts";
-import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
-import { fieldsOf, fieldText } from "../api/fields.ts";
 import { parseIp, splitHostPort } from "../../../core/go/ip.ts";
+import { atoi } from "../../../core/go/numbers.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { openApi, parseJsonBody } from "../api/api.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
+import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";
+import { allSharedFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { listFlag, textFlag } from "../flags.ts";
+import { registrationBody } from "../service-registration.ts";
 
 const flags = {
   address: textFlag("Where the service is reached. Default: the agent's address."),

@@ -1,15 +1,15 @@
 /** `consul snapshot`: saves and restores the servers' state. */
-import { archiveBytesMax, type ArchiveMeta } from "../../../core/archive/format.ts";
-import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { type ArchiveMeta, archiveBytesMax } from "../../../core/archive/format.ts";
+import { type ArchiveFile, dryRunRestore, openArchive, verifyArchive } from "../../../core/archive/verify.ts";
 import { passVerified, piecesWrittenBy } from "../../../core/codec/pipe.ts";
+import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { type Api, type ApiRequest, openApi } from "../api/api.ts";
-import { clientAndServerFlags } from "../client-flags.ts";
-import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
-import type { CliContext } from "../context.ts";
-import { isPipeOrDevice } from "../output-path.ts";
-import { type ArchiveFile, openArchive, dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
-import { switchFlag, textFlag } from "../flags.ts";
 import { fieldsOf, fieldText } from "../api/fields.ts";
+import { clientAndServerFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { switchFlag, textFlag } from "../flags.ts";
+import { isPipeOrDevice } from "../output-path.ts";
 
 /** Only the owner may read the file, because it contains all data. */
 export const ownerOnlyMode = 0o600;

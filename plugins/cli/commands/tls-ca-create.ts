@@ -2,11 +2,11 @@
 import {
   authorityDays,
   certificateFlags,
-  requireCertificatesPort,
   createAgentAuthority,
+  findExistingFile,
+  requireCertificatesPort,
   requireDnsNames,
   saveCredential,
-  findExistingFile,
   validityOf,
 } from "../certificate-files.ts";
 import { CommandError, defineCommand } from "../command.ts";

@@ -3,11 +3,11 @@ import { parseIp } from "../../../core/go/ip.ts";
 import { text } from "../../../core/types/bytes.ts";
 import {
   certificateFlags,
+  findExistingFile,
+  issueAgentCertificate,
   requireCertificatesPort,
   requireDnsNames,
-  issueAgentCertificate,
   saveCredential,
-  findExistingFile,
   validityOf,
 } from "../certificate-files.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";

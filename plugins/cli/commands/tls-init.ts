@@ -3,22 +3,22 @@ import { isDnsName } from "../../../core/connect/connect.ts";
 import { parseIp } from "../../../core/go/ip.ts";
 import { uuid } from "../../../core/ports/mod.ts";
 import {
+  type AgentCertificateFields,
   authorityDays,
   certificateFlags,
-  requireCertificatesPort,
   createAgentAuthority,
-  requireDnsNames,
   issueAgentCertificate,
   publicMode,
-  type AgentCertificateFields,
+  requireCertificatesPort,
+  requireDnsNames,
   save,
   saveCredential,
   secretMode,
   validityOf,
 } from "../certificate-files.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
-import { newGossipKey } from "./keygen.ts";
 import { switchFlag } from "../flags.ts";
+import { newGossipKey } from "./keygen.ts";
 
 const flags = {
   ...certificateFlags,

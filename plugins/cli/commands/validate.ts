@@ -2,7 +2,7 @@
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { pluginConfigKeys } from "../../../core/plugin/host.ts";
-import { CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
+import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({

@@ -2,9 +2,10 @@
  * `consul version`: shows the version of this program, and the version of Consul that it is
  * compatible with.
  */
+
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { consulVersion, proconsulVersion } from "../../../core/version.ts";
 import { CommandError, defineCommand, printLine } from "../command.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 
 export const command = defineCommand({
   usage: "consul version [options]",

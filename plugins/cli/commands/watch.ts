@@ -2,24 +2,25 @@
  * `consul watch`: follows a part of the state with blocking queries, and runs a program when it
  * changes.
  */
-import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
+
 import { formatDuration } from "../../../core/go/duration.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { parseBool } from "../../../core/go/numbers.ts";
 import type { CommandLine, ProcessResult } from "../../../core/ports/process-runner.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { watchUpdates, WatchParameters, type WatchQuery, watchQuery, type WatchUpdate } from "../../watches/extension.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
+import { WatchParameters, type WatchQuery, type WatchUpdate, watchQuery, watchUpdates } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
-import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
-import { type Call, CommandError, printError, defineCommand, orFail, printLine } from "../command.ts";
-import type { CliContext } from "../context.ts";
-import { parseBool } from "../../../core/go/numbers.ts";
-import { textFlag } from "../flags.ts";
 import { childArgv } from "../child.ts";
+import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
+import type { CliContext } from "../context.ts";
+import { textFlag } from "../flags.ts";
 
 const flags = {
   after: textFlag(

@@ -18,16 +18,16 @@ import {
   type Member,
   type Metrics,
   memberStatus,
+  memberVersionText,
   memoryUse,
   type Peer,
-  memberVersionText,
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
 import { checkDiskSpace } from "./disk-space.ts";
-import { type AgentReader, tokenRequiredHint } from "./reader.ts";
-import { formatNames, type Report, sanitizeText, durationText } from "./report.ts";
 import { services } from "./health.ts";
+import { type AgentReader, tokenRequiredHint } from "./reader.ts";
+import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 
 type Check = (agent: AgentReader, report: Report) => Promise<void>;
 

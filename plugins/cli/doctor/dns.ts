@@ -1,6 +1,6 @@
 /** Asks the agent's own DNS port, because only that shows what its token for DNS may read. */
 import { exchangeOverTcp } from "../../../core/dns/exchange.ts";
-import { encodeDnsQuery, headerBytes, dnsRecordTypes, readUint16 } from "../../../core/dns/packets.ts";
+import { dnsRecordTypes, encodeDnsQuery, headerBytes, readUint16 } from "../../../core/dns/packets.ts";
 import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
 import { type Address, parseAddress } from "../../../core/ports/net.ts";

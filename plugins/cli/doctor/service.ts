@@ -1,13 +1,14 @@
 /** Says for each instance of a service why DNS and health queries do or do not return it. */
+
+import { type CheckStatus, checkState, instanceState, serviceState } from "../../../core/catalog/health/health.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { type CheckStatus, checkState, instanceState, serviceState } from "../../../core/catalog/health/health.ts";
-import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
-import type { AgentReader, AgentSelfResponse } from "./reader.ts";
-import { type InstanceReport, formatNames, type Report, sanitizeText } from "./report.ts";
 import { sameName } from "../../../core/types/names.ts";
+import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import { readServiceHealth, reportOutage } from "./health.ts";
+import type { AgentReader, AgentSelfResponse } from "./reader.ts";
+import { formatNames, type InstanceReport, type Report, sanitizeText } from "./report.ts";
 
 interface Check extends CheckStatus {
   readonly ServiceID: string;

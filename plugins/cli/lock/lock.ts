@@ -10,10 +10,10 @@ import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs,
 import {
   type AcquireResult,
   type AcquisitionContext,
-  withErrorContext,
+  acquireKey,
   type Lockable,
   type LockStatus,
-  acquireKey,
+  withErrorContext,
 } from "./acquisition.ts";
 
 const lockFlag = BigInt(lockFlagValue);

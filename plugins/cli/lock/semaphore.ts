@@ -7,23 +7,24 @@
  * Consul's client takes the slot of a dead holder at once. Here it is kept for the lock-delay of
  * that holder's own key, on which its lease relies.
  */
+
+import { parseExactJson } from "../../../core/go/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { isObject } from "../../../core/types/json.ts";
 import { joinKeyPath } from "../../../core/types/key-path.ts";
+import { fieldsOf } from "../api/fields.ts";
+import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
 import {
   type AcquireResult,
   type AcquisitionContext,
-  withErrorContext,
+  acquireKey,
   type Lockable,
   type LockStatus,
-  acquireKey,
+  withErrorContext,
 } from "./acquisition.ts";
-import { isObject } from "../../../core/types/json.ts";
-import { parseExactJson } from "../../../core/go/json.ts";
-import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
-import { fieldsOf } from "../api/fields.ts";
 
 /** The flags that mark a key as part of a semaphore. */
 const semaphoreFlag = 0xe0f69a2baa414de0n;

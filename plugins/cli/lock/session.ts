@@ -1,7 +1,7 @@
 /** A session that exists as long as this process: the lease of core/time/lease.ts, over `Api`. */
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { startLease, sessionTtlDefault } from "../../../core/time/lease.ts";
+import { sessionTtlDefault, startLease } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";

@@ -13,7 +13,7 @@ import type { CliContext } from "../context.ts";
 import { probePort } from "../port-probe.ts";
 import type { ServerSettings } from "./configuration.ts";
 import type { UserValue } from "./effects.ts";
-import { consulLogStoreFiles, type Disk, listDirectory, type ConsulOrProconsul, detectLogOwner } from "./logs.ts";
+import { type ConsulOrProconsul, consulLogStoreFiles, type Disk, detectLogOwner, listDirectory } from "./logs.ts";
 
 export interface DirectoryOptions {
   readonly settings: ServerSettings;

@@ -1,11 +1,11 @@
 /** Sorts the commands in a log of either program by what would be lost with them. */
 import { agentAccessorPrefix } from "../../../core/acl/tokens.ts";
+import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../../core/catalog/model/commands.ts";
 import { networkSegmentMetaKey, type ServiceFields } from "../../../core/catalog/model/records.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
-import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 

@@ -6,7 +6,7 @@
  * and each counts as such, unless the snapshot has the last leader's commit index (save.ts).
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { type Disk, readLogEntries, findNewestSnapshot, type ConsulOrProconsul } from "./logs.ts";
+import { type ConsulOrProconsul, type Disk, findNewestSnapshot, readLogEntries } from "./logs.ts";
 
 /** Returns what `folder` has beyond the snapshot, as a phrase, or undefined if nothing. */
 export async function findWriteAfterSnapshot(

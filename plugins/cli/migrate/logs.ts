@@ -5,7 +5,7 @@ import { decode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
 import type { CliContext, DataDirectoryAccess } from "../context.ts";
-import { readBucket, dataViewOf } from "./bolt.ts";
+import { dataViewOf, readBucket } from "./bolt.ts";
 import { consulEffect, type Effect, proconsulEffect } from "./effects.ts";
 
 export type ConsulOrProconsul = "Consul" | "Proconsul";

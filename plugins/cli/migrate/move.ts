@@ -37,7 +37,7 @@ import {
 } from "./directory.ts";
 import { checkIdentity } from "./identity.ts";
 import { findWriteAfterSnapshot } from "./last-state.ts";
-import { type ConsulOrProconsul, detectLogOwner, listDirectory, type LogIdentity, readLogIdentity } from "./logs.ts";
+import { type ConsulOrProconsul, detectLogOwner, type LogIdentity, listDirectory, readLogIdentity } from "./logs.ts";
 import type { SnapshotInventory } from "./report.ts";
 
 export interface MigrationOptions extends DirectoryOptions {

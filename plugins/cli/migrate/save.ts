@@ -9,7 +9,7 @@ import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Api } from "../api/api.ts";
-import { fieldText, fieldsOf } from "../api/fields.ts";
+import { fieldsOf, fieldText } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
 

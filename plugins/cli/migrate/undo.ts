@@ -11,8 +11,9 @@
  * That holds only for the voters of the snapshot, and for one change of them. A server that has
  * seen a change may have missed the next one, so it refuses, too.
  */
-import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";

@@ -1,12 +1,13 @@
 /** The listeners of a proxy, from its flags or its registration. Bad input is a `CommandError`. */
-import { goQuote } from "../../../core/go/text.ts";
+
 import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Destination } from "../../../core/connect/mesh/targets.ts";
+import { splitHostPort } from "../../../core/go/ip.ts";
+import { goQuote } from "../../../core/go/text.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { CommandError } from "../command.ts";
-import { splitHostPort } from "../../../core/go/ip.ts";
 
 const localTimeoutDefault: Millis = 1_000;
 const portMax = 65_535;

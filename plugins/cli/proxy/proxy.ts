@@ -16,7 +16,7 @@ import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type ProxyListener, listenerLogName, type ProxyPlan } from "./plan.ts";
+import { listenerLogName, type ProxyListener, type ProxyPlan } from "./plan.ts";
 import { type ProxyOptions, relay } from "./relay.ts";
 
 const listenAgainAfter: Millis = 5_000;

@@ -18,24 +18,24 @@ import {
   type Caller,
   type CaRecord,
   type Certificates,
-  type TimeBudgetCharge,
   defaultCaConfiguration,
-  permissionDeniedError,
+  formatColonHex,
   isPrimaryDatacenter,
-  validityForTtl,
+  parseCaSettings,
+  permissionDeniedError,
+  publicCaRoots,
   type ReadOptions,
   requireWritable,
-  publicCaRoots,
-  parseCaSettings,
   TimeBudget,
+  type TimeBudgetCharge,
   trustDomainFor,
   unauthenticatedCpuShare,
-  formatColonHex,
+  validityForTtl,
   type WriteOptions,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, deepEqual, type Millis } from "../../../core/plugin/mod.ts";
+import { csrError, leafSubjectNames, requestedSpiffeId } from "./names.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
-import { leafSubjectNames, csrError, requestedSpiffeId } from "./names.ts";
 import { leafValidity, uniqueCaSubjectNames } from "./roots.ts";
 import { type CaApi, type IssuedCert, remoteCa, type ServerCaApi } from "./rpc.ts";
 import { SigningLimit } from "./signing-limit.ts";

@@ -7,23 +7,23 @@ import {
   type CaFields,
   type CaRecord,
   type CaRoot,
-  waitForPrimaryChange,
   type CertificateWithKey,
+  formatColonHex,
   initialCaConfiguration,
   isPrimaryDatacenter,
   type LeaderRoutine,
   type LogIndex,
+  type PrimaryReadOptions,
+  parseCaSettings,
   SecondaryReplicator,
   type SecondaryReplicatorOptions,
-  type PrimaryReadOptions,
   type ServerContext,
-  parseCaSettings,
   topics,
-  formatColonHex,
+  waitForPrimaryChange,
 } from "../../../core/agent/internal.ts";
-import { type AgentConfig, deepEqual, messageOf, type Millis, type Timer } from "../../../core/plugin/mod.ts";
+import { type AgentConfig, deepEqual, type Millis, messageOf, type Timer } from "../../../core/plugin/mod.ts";
 import type { CaProvider } from "./provider.ts";
-import { newCa, uniqueCaSubjectNames, pruneRoots, carryOverRoots } from "./roots.ts";
+import { carryOverRoots, newCa, pruneRoots, uniqueCaSubjectNames } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";
 
 const tidyInterval: Millis = 3_600_000;

@@ -8,10 +8,10 @@ import {
   authorityUri,
   isDnsName,
   type LeafId,
-  type SubjectAltNames,
   parseIp,
   parseSpiffe,
   type ServiceId,
+  type SubjectAltNames,
   serviceUri,
 } from "../../../core/agent/internal.ts";
 import { AgentError, oneLine } from "../../../core/plugin/mod.ts";

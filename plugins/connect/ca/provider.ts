@@ -6,11 +6,11 @@ import {
   type CaConfiguration,
   type CaFields,
   type CaRecord,
-  initialCaConfiguration,
   type Indexed,
+  initialCaConfiguration,
   isPrimaryDatacenter,
-  rejected,
   publicCaRoots,
+  rejected,
   type ServerContext,
   topics,
 } from "../../../core/agent/internal.ts";
@@ -27,7 +27,7 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { newCa, reconfigureCa, type CaDependencies } from "./roots.ts";
+import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;

@@ -4,17 +4,17 @@ import {
   type CaFields,
   type CaRecord,
   type CaRoot,
-  type ParsedCaSettings,
   type Certificates,
   type CertificateWithKey,
-  validityForTtl,
-  rootName,
+  formatColonHex,
+  type ParsedCaSettings,
   parseCaSettings,
+  rootName,
   trustDomainFor,
   type Validity,
-  formatColonHex,
+  validityForTtl,
 } from "../../../core/agent/internal.ts";
-import { type Clock, type Crypto, deepEqual, type EpochMillis, messageOf, type Millis, toHex } from "../../../core/plugin/mod.ts";
+import { type Clock, type Crypto, deepEqual, type EpochMillis, type Millis, messageOf, toHex } from "../../../core/plugin/mod.ts";
 import { caSubjectNames, csrError } from "./names.ts";
 
 export interface CaDependencies {

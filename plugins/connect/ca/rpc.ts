@@ -4,29 +4,29 @@
  * ConnectCA.Sign.
  */
 import {
-  type QueryResults,
   type CaConfiguration,
   type Call,
+  caRootsToStruct,
   decodeCaConfiguration,
   decodeQueryOptions,
   decodeRoots,
-  jsonObjectToMsgpackMap,
   encodeMap,
   encodeTime,
   Fields,
   type Indexed,
+  jsonObjectToMsgpackMap,
   type LogIndex,
   parseSpiffe,
   permissionsTo,
-  readCall,
+  type QueryResults,
   type ReadOptions,
   type RpcMethod,
+  readCall,
   type Struct,
   timeField,
   type Validity,
-  writeCall,
   type WriteOptions,
-  caRootsToStruct,
+  writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Cancel, messageOf } from "../../../core/plugin/mod.ts";
 import { signingRateLimitError } from "./signing-limit.ts";

@@ -5,9 +5,9 @@
 import {
   type AclConfig,
   connectionAction,
-  findDecidingIntention,
-  defaultIntentionAction,
   createIntentionEnd,
+  defaultIntentionAction,
+  findDecidingIntention,
   type Intention,
   type IntentionEnd,
   intentionText,
@@ -17,6 +17,7 @@ import {
 } from "../../../core/agent/internal.ts";
 import {
   type ApiContext,
+  asString,
   cacheHeaders,
   callerOf,
   HttpError,
@@ -25,13 +26,12 @@ import {
   isPretty,
   jsonInInsertionOrder,
   jsonReply,
+  type Route,
   readBody,
   readToken,
   refuseNamespace,
-  type Route,
   string,
   struct,
-  asString,
 } from "../../http/internal.ts";
 
 const authorizeBody = struct(

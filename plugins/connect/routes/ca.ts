@@ -2,17 +2,20 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { type QueryResults, caRootsToStruct } from "../../../core/agent/internal.ts";
+import { caRootsToStruct, type QueryResults } from "../../../core/agent/internal.ts";
 import { type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
 import {
-  any,
   type ApiContext,
+  any,
+  asBoolean,
+  asString,
+  asStringMap,
+  asStruct,
   bool,
+  buildRenderedReply,
   cacheHeaders,
   customUnmarshaler,
   emptyReply,
-  asStruct,
-  asBoolean,
   HttpError,
   type HttpReply,
   type HttpRequest,
@@ -25,22 +28,19 @@ import {
   map,
   metaHeaders,
   parseWriteOptions,
+  type Route,
   readBody,
   readParameters,
   refuseNamespace,
-  buildRenderedReply,
-  type Route,
   serveShared,
   string,
-  asStringMap,
   struct,
-  asString,
   timeJson,
   uint64,
 } from "../../http/internal.ts";
+import { readOnlyStateMessage } from "../ca/provider.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";
-import { readOnlyStateMessage } from "../ca/provider.ts";
 
 export function caRoutes(context: ApiContext, ca: CaApi, leaves: Pick<LeafCertificates, "read">): readonly Route[] {
   return [

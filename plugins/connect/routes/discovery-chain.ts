@@ -11,15 +11,15 @@ import {
 import { messageOf, text } from "../../../core/plugin/mod.ts";
 import {
   type ApiContext,
+  buildRenderedReply,
   HttpError,
   type HttpReply,
   type HttpRequest,
   jsonBody,
+  type Route,
   readParameters,
   refuseNamespace,
-  buildRenderedReply,
   requirePathSuffix,
-  type Route,
   serveShared,
 } from "../../http/internal.ts";
 

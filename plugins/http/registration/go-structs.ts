@@ -3,23 +3,24 @@
  * type names that its error texts show. The snake_case spelling of a field is a field of its own;
  * `jsonReader` decides which of the two wins.
  */
+
+import { servicePortShape } from "../../../core/catalog/model/record-tables.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
 import { unsupportedCheckFields, unsupportedServiceFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import {
+  allowUnknownFields,
   bool,
   customUnmarshaler,
-  type GoType,
-  allowUnknownFields,
-  pointer,
-  safeInt as int,
-  slice,
   disallowUnknownFields,
+  type GoType,
+  safeInt as int,
+  pointer,
+  slice,
   string,
   struct,
 } from "../../../core/go/json-decode.ts";
-import { goFieldsOfShape, withSnakeCaseAliases, proxyConfigGoType } from "./go-types.ts";
-import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
-import { servicePortShape } from "../../../core/catalog/model/record-tables.ts";
 import { shapeVariant } from "../../../core/schema/table.ts";
+import { goFieldsOfShape, proxyConfigGoType, withSnakeCaseAliases } from "./go-types.ts";
 
 /** Consul decodes into structs without a name. Its errors also list their fields. */
 const anonymous = "struct { *structs.Alias }";

@@ -1,6 +1,7 @@
 /** Derives the {@link GoType} that checks a request body from the table of its record. */
-import { proxyShape } from "../../../core/connect/proxy-shape.ts";
+
 import { unsupportedUpstreamFields } from "../../../core/config/definitions/unsupported-fields.ts";
+import { proxyShape } from "../../../core/connect/proxy-shape.ts";
 import * as go from "../../../core/go/json-decode.ts";
 import { type Shape, type StructShape, snakeCase } from "../../../core/schema/schema.ts";
 import { mapFields } from "../../../core/schema/table.ts";

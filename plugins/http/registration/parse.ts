@@ -1,17 +1,18 @@
 /** Turns the bodies of /v1/agent/service/register and /v1/agent/check/register into definitions. */
-import { AgentError } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
+
 import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { parseDuration } from "../../../core/go/duration.ts";
-import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
-import { type Decoded, type DecodedFields, decodeAs, type GoType } from "../../../core/go/json-decode.ts";
-import { JsonError, type LiteralJson } from "../../../core/go/json.ts";
 import {
   checkDefinitionTable,
   durationFields,
   readCheckDefinition,
   readServiceDefinition,
 } from "../../../core/config/definitions/tables.ts";
+import { parseDuration } from "../../../core/go/duration.ts";
+import { JsonError, type LiteralJson } from "../../../core/go/json.ts";
+import { type Decoded, type DecodedFields, decodeAs, type GoType } from "../../../core/go/json-decode.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
 
 /**
  * Parses a service that an API client sent. Throws `AgentError("bad-request")` with "Request decode

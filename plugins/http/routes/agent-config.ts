@@ -3,13 +3,14 @@
  * Keys of features that this agent does not have show what Consul shows if the feature is off.
  * Secrets are shown as "hidden".
  */
-import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
-import type { Json, JsonObject } from "../../../core/types/json.ts";
-import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
-import { formatDuration } from "../../../core/go/duration.ts";
+
 import type { AgentApi } from "../../../core/api/agent.ts";
+import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
+import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import { formatDuration } from "../../../core/go/duration.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Json, JsonObject } from "../../../core/types/json.ts";
 
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {

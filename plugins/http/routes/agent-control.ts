@@ -1,25 +1,26 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
+
+import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { effectiveNodeMeta } from "../../../core/config/config.ts";
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { string, struct } from "../../../core/go/json-decode.ts";
+import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { debugConfig } from "./agent-config.ts";
-import { agentRead, agentWrite, callerOf, aclFilteredHeaders } from "../access.ts";
+import { aclFilteredHeaders, agentRead, agentWrite, callerOf } from "../access.ts";
+import { asString, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
-import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
-import { prometheusText, prometheusContentType } from "./prometheus.ts";
 import { isPretty } from "../query.ts";
 import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
+import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
-import type { AgentTokenKind } from "../../../core/config/acl.ts";
-import { string, struct } from "../../../core/go/json-decode.ts";
-import { readBody, asString } from "../bodies.ts";
-import { memberFilter } from "./filters.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
+import { memberFilter } from "./filters.ts";
+import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
+import { prometheusContentType, prometheusText } from "./prometheus.ts";
 import { notSupported } from "./unsupported.ts";
 
 export function agentControlRoutes(context: ApiContext): readonly Route[] {

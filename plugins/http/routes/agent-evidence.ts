@@ -3,14 +3,14 @@
  * cause, which members confirmed that, and the result. Consul does not have this endpoint.
  */
 import type { Authorizer } from "../../../core/acl/authorizer.ts";
-import type { SuspicionReport, SuspicionReportCause, FailureDetectorReport } from "../../../core/api/cluster.ts";
+import type { FailureDetectorReport, SuspicionReport, SuspicionReportCause } from "../../../core/api/cluster.ts";
 import type { AutoJoinResult } from "../../../core/api/discovery.ts";
+import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty } from "../query.ts";
-import { jsonReply, HttpError } from "../reply.ts";
+import { HttpError, jsonReply } from "../reply.ts";
 
 export function memberFailureEvidenceRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/agent/evidence", methods: ["GET"], needs: agentRead, handle: (request) => evidence(context, request) }];

@@ -2,19 +2,20 @@
  * /v1/agent/health/service/: the health of a service on this agent, as a status code for load
  * balancers.
  */
-import { permissionForLocalService } from "../../../core/api/local-access.ts";
+
 import type { LocalCheck, LocalService } from "../../../core/api/local.ts";
+import { permissionForLocalService } from "../../../core/api/local-access.ts";
+import { apiHealthCheckShape } from "../../../core/catalog/model/record-variants.ts";
+import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
+import { jsonWriter } from "../../../core/schema/write-json.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import { sameName } from "../../../core/types/names.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { isPretty, refuseNamespace } from "../query.ts";
-import { jsonReply, HttpError } from "../reply.ts";
+import { HttpError, jsonReply } from "../reply.ts";
 import { agentServiceJson } from "../shapes.ts";
-import { sameName } from "../../../core/types/names.ts";
-import { jsonWriter } from "../../../core/schema/write-json.ts";
-import { apiHealthCheckShape } from "../../../core/catalog/model/record-variants.ts";
 
 export function agentHealthRoutes(context: ApiContext): readonly Route[] {
   return [

@@ -1,21 +1,22 @@
 /**
  * /v1/agent/services, /v1/agent/service/ and /v1/agent/checks: what was registered with this agent.
  */
-import { untilPermissionsChange } from "../../../core/api/acl.ts";
-import { effectiveWait } from "../../../core/api/store.ts";
+
 import type { Caller } from "../../../core/acl/acl.ts";
-import { permissionForLocalService } from "../../../core/api/local-access.ts";
-import type { CheckRecord } from "../../../core/catalog/model/records.ts";
-import { inTurns } from "../../../core/time/turns.ts";
-import { callerOf, aclFilteredHeaders, canReadCheck } from "../access.ts";
-import type { ApiContext } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonString, sortByBytes } from "../../../core/go/json-write.ts";
+import { untilPermissionsChange } from "../../../core/api/acl.ts";
 import type { LocalApi } from "../../../core/api/local.ts";
+import { permissionForLocalService } from "../../../core/api/local-access.ts";
+import { effectiveWait } from "../../../core/api/store.ts";
+import type { CheckRecord } from "../../../core/catalog/model/records.ts";
+import { jsonString, sortByBytes } from "../../../core/go/json-write.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
+import { inTurns } from "../../../core/time/turns.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { aclFilteredHeaders, callerOf, canReadCheck } from "../access.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, parseWait, refuseNamespace } from "../query.ts";
 import { HttpError, jsonHeaders, jsonReply } from "../reply.ts";
 import { agentServiceJson, checkJson } from "../shapes.ts";

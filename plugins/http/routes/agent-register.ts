@@ -2,31 +2,31 @@
 import type { Permission } from "../../../core/acl/authorizer.ts";
 import type { PermissionGuard } from "../../../core/api/local.ts";
 import {
-  permissionForLocalCheck,
   confirmDeregistration,
+  createPermissionGuard,
+  permissionForLocalCheck,
   permissionForLocalNode,
+  permissionForLocalService,
   permissionsToRegisterCheck,
   permissionsToRegisterService,
-  createPermissionGuard,
-  permissionForLocalService,
 } from "../../../core/api/local-access.ts";
-import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
-import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
-import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
+import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
-import { goQuote } from "../../../core/go/text.ts";
+import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
 import { type LiteralJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
-import { decodeOrBadRequest, jsonBodyBytesMax, readBody, asString } from "../bodies.ts";
+import { string, struct } from "../../../core/go/json-decode.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { rejected } from "../../../core/types/errors.ts";
 import { callerOf } from "../access.ts";
+import { asString, decodeOrBadRequest, jsonBodyBytesMax, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { string, struct } from "../../../core/go/json-decode.ts";
-import { readToken, refuseNamespace, parseEnableParameter } from "../query.ts";
+import { parseEnableParameter, readToken, refuseNamespace } from "../query.ts";
+import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
+import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
 import { emptyReply, HttpError } from "../reply.ts";
 import { requirePathSuffix } from "./selection.ts";
-import { rejected } from "../../../core/types/errors.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

@@ -9,22 +9,22 @@ import { agentRegisterRoutes } from "./agent-register.ts";
 import { autopilotRoutes } from "./autopilot.ts";
 import { catalogRoutes } from "./catalog.ts";
 import { changesRoutes } from "./changes.ts";
-import { kvHistoryRoutes } from "./kv-history.ts";
 import { coordinateRoutes } from "./coordinate.ts";
+import { debugRoutes } from "./debug.ts";
 import { emptyListRoutes } from "./empty-lists.ts";
 import { eventRoutes } from "./event.ts";
-import { debugRoutes } from "./debug.ts";
 import { healthRoutes } from "./health.ts";
 import { internalUiRoutes } from "./internal-ui.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
-import { federationStateStubRoutes } from "./unsupported.ts";
+import { kvHistoryRoutes } from "./kv-history.ts";
 import { operatorRoutes } from "./operator.ts";
 import { sessionRoutes } from "./session.ts";
 import { checkHistoryRoutes } from "./since.ts";
 import { snapshotRoutes } from "./snapshot.ts";
 import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
+import { federationStateStubRoutes } from "./unsupported.ts";
 import { usageRoutes } from "./usage.ts";
 
 export function apiRoutes(context: ApiContext): readonly Route[] {

@@ -1,12 +1,9 @@
 /** /v1/operator/autopilot/: the settings of autopilot, and the health of the servers. */
+
+import type { ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../../core/catalog/model/records.ts";
 import { formatDuration, millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
-import type { ClusterHealth, ServerHealth } from "../../../core/api/autopilot.ts";
-import type { Millis } from "../../../core/types/ids.ts";
-import { asStruct, jsonBodyBytesMax, asString } from "../bodies.ts";
-import type { ApiContext } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import {
   any,
   bool,
@@ -19,12 +16,16 @@ import {
   uint,
   uint64,
 } from "../../../core/go/json-decode.ts";
-import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { jsonArray, jsonString, jsonStringMap, jsonStrings } from "../../../core/go/json-write.ts";
+import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
-import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
-import { booleanReply, jsonBody, jsonReply, HttpError, textReply } from "../reply.ts";
+import { asString, asStruct, jsonBodyBytesMax } from "../bodies.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
+import { booleanReply, HttpError, jsonBody, jsonReply, textReply } from "../reply.ts";
 import { timeJson } from "../times.ts";
 
 export function autopilotRoutes(context: ApiContext): readonly Route[] {

@@ -1,53 +1,54 @@
 /** /v1/catalog/: nodes and services, and registering them without an agent. */
-import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
+
+import type { WriteOptions } from "../../../core/api/store.ts";
+import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 import type { QueryResults, ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
+import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
 import { stringifyByShape } from "../../../core/connect/entry-json.ts";
 import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
 import { validateConnectNative } from "../../../core/connect/proxy-rules.ts";
-import { formatMultiError } from "../../../core/go/text.ts";
-import type { WriteOptions } from "../../../core/api/store.ts";
-import {
-  readCheckFields,
-  deregisterRequestGoType,
-  asStruct,
-  asBoolean,
-  asStructList,
-  readBody,
-  registerRequestGoType,
-  readServiceFields,
-  asStringMap,
-  asString,
-  localityField,
-} from "../bodies.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { type ApiContext, serveShared } from "../context.ts";
-import { cacheControlOf, cacheHeaders } from "../cache.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
-import { jsonArray, type JsonTextParts, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
+import { type JsonTextParts, jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
+import { formatMultiError } from "../../../core/go/text.ts";
+import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { rejected } from "../../../core/types/errors.ts";
+import {
+  asBoolean,
+  asString,
+  asStringMap,
+  asStruct,
+  asStructList,
+  deregisterRequestGoType,
+  localityField,
+  readBody,
+  readCheckFields,
+  readServiceFields,
+  registerRequestGoType,
+} from "../bodies.ts";
+import { cacheControlOf, cacheHeaders } from "../cache.ts";
+import { type ApiContext, serveShared } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import {
   isPretty,
-  readNodeMeta,
   type ReadParameters,
+  readNodeMeta,
   readParameters,
-  readToken,
   readParametersRefusingNs,
+  readToken,
   refuseNamespace,
 } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
 import { nodeJson, nodeServiceListJsonParts, nodeServicesJsonParts, serviceNodeJson } from "../shapes.ts";
 import { buildRenderedReply } from "../shared.ts";
-import { addressTranslationFor } from "./translate.ts";
 import {
   catalogHealthServeOptions,
+  parseFilterNearAndNodeMeta,
   readInstanceSelection,
   readMergeCentralConfig,
-  parseFilterNearAndNodeMeta,
   requirePathSuffix,
 } from "./selection.ts";
-import { rejected } from "../../../core/types/errors.ts";
-import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
+import { addressTranslationFor } from "./translate.ts";
 
 export function catalogRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

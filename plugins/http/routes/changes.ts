@@ -1,12 +1,13 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
-import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
+
 import { type ChangeBatch, type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
+import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
 import {
   type Change,
   type ChangeSelection,
-  parseStartPosition,
   parseChangeKinds,
+  parseStartPosition,
   type StartPosition,
 } from "../../../core/catalog/model/changes.ts";
 import type { ResultItemOf } from "../../../core/catalog/model/queries.ts";
@@ -30,7 +31,7 @@ import { largeReply } from "../large-reply.ts";
 import { logError } from "../log.ts";
 import { isPretty, parseWait, readParameters, refuseNamespace } from "../query.ts";
 import { parseQueryString, type QueryValues } from "../query-string.ts";
-import { jsonHeaders, HttpError, type SharedReply } from "../reply.ts";
+import { HttpError, jsonHeaders, type SharedReply } from "../reply.ts";
 import { concatInTurns, metaHeaders } from "../shared.ts";
 
 export function changesRoutes(context: ApiContext): readonly Route[] {

@@ -1,17 +1,17 @@
 /** /v1/coordinate/: the places of nodes on the map of round-trip times. */
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
-import type { Coordinate } from "../../../core/types/coordinate.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
-import { coordinateUpdateGoType, asStruct, asNumber, readBody, asString } from "../bodies.ts";
-import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
+import { emptyBytes } from "../../../core/types/bytes.ts";
+import type { Coordinate } from "../../../core/types/coordinate.ts";
+import { rejected } from "../../../core/types/errors.ts";
+import { asNumber, asString, asStruct, coordinateUpdateGoType, readBody } from "../bodies.ts";
+import { type ApiContext, serveShared } from "../context.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
+import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { buildRenderedReply, renderListReply, withoutIndexHeaders } from "../shared.ts";
-import { rejected } from "../../../core/types/errors.ts";
 
 export function coordinateRoutes(context: ApiContext): readonly Route[] {
   const route = (method: Method, path: string, handle: Route["handle"]): Route => ({

@@ -1,13 +1,13 @@
 /** Profiles of the agent's process, under Go's names but as JSON (docs/guides/doctor.md). */
 import { pause } from "../../../core/ports/clock.ts";
-import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Profiler } from "../../../core/ports/profiler.ts";
+import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { jsonReply, HttpError } from "../reply.ts";
+import { HttpError, jsonReply } from "../reply.ts";
 import { notSupported } from "./unsupported.ts";
 
 const secondsMax = 300;

@@ -6,9 +6,9 @@
  * like all others.
  */
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../route.ts";
 import { readParametersRefusingNs } from "../query.ts";
 import { jsonBody } from "../reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../route.ts";
 import { buildRenderedReply } from "../shared.ts";
 
 const emptyLists = ["/v1/exported-services", "/v1/imported-services", "/v1/peerings"];

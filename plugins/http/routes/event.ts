@@ -1,17 +1,17 @@
 /** /v1/event/: fires user events, and lists the latest ones that concern this agent. */
 import { untilPermissionsChange } from "../../../core/api/acl.ts";
 import type { UserEvent } from "../../../core/api/events.ts";
+import { jsonArray, jsonBase64, jsonString } from "../../../core/go/json-write.ts";
+import { parseUint64 } from "../../../core/go/numbers.ts";
+import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
-import { callerOf, aclFilteredHeaders } from "../access.ts";
+import { aclFilteredHeaders, callerOf } from "../access.ts";
 import { optionalBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { parseUint64 } from "../../../core/go/numbers.ts";
-import { jsonArray, jsonBase64, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, parseWait, refuseUnprintableName, parseWriteOptions } from "../query.ts";
-import { jsonReply, HttpError } from "../reply.ts";
+import { isPretty, parseWait, parseWriteOptions, refuseUnprintableName } from "../query.ts";
+import { HttpError, jsonReply } from "../reply.ts";
 
 /**
  * The maximum size of a payload that is read. Gossip allows much less, and refuses a larger event

@@ -2,15 +2,16 @@
  * Filters for what was registered with this agent, and for members. The catalog applies the filters
  * of queries itself.
  */
+
+import type { Member } from "../../../core/api/cluster.ts";
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkFields, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/model/records.ts";
-import type { Member } from "../../../core/api/cluster.ts";
-import { serfMemberStatusCodes } from "../shapes.ts";
+import { int, map, type Shape, struct, text } from "../../../core/schema/schema.ts";
+import type { RecordShape } from "../../../core/schema/table.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import type { RecordShape } from "../../../core/schema/table.ts";
-import { int, map, type Shape, struct, text } from "../../../core/schema/schema.ts";
+import { serfMemberStatusCodes } from "../shapes.ts";
 
 /** Returns undefined for an empty expression. Throws `rejected` with Consul's text. */
 export function serviceFilter(expression: string): ((service: ServiceFields) => boolean) | undefined {

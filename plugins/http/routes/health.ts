@@ -1,16 +1,17 @@
 /** /v1/health/: checks, and instances of services with their checks. */
-import type { ResultItemOf, QueryOf } from "../../../core/catalog/model/queries.ts";
-import type { CheckServiceNode, CheckRecord } from "../../../core/catalog/model/records.ts";
+
+import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
+import type { QueryOf, ResultItemOf } from "../../../core/catalog/model/queries.ts";
+import type { CheckRecord, CheckServiceNode } from "../../../core/catalog/model/records.ts";
+import type { JsonListEncoding } from "../../../core/go/json-write.ts";
+import { parseBool } from "../../../core/go/numbers.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { parseBool } from "../../../core/go/numbers.ts";
-import type { JsonListEncoding } from "../../../core/go/json-write.ts";
 import { type ReadParameters, readParametersRefusingNs } from "../query.ts";
 import { HttpError } from "../reply.ts";
-import { checkServiceNodeJson, checkJson } from "../shapes.ts";
+import { checkJson, checkServiceNodeJson } from "../shapes.ts";
+import { catalogHealthServeOptions, parseFilterNearAndNodeMeta, readInstanceSelection, requirePathSuffix } from "./selection.ts";
 import { addressTranslationFor } from "./translate.ts";
-import { catalogHealthServeOptions, readInstanceSelection, parseFilterNearAndNodeMeta, requirePathSuffix } from "./selection.ts";
-import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 
 type Kind = "nodeChecks" | "serviceChecks" | "checksInState";
 

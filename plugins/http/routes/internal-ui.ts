@@ -1,7 +1,8 @@
 /** /v1/internal/ui/: the lists that the web UI shows. */
-import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
+
 import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
-import { jsonInInsertionOrder, type JsonTextParts } from "../../../core/go/json-write.ts";
+import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
+import { type JsonTextParts, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Steps } from "../../../core/types/steps.ts";
@@ -12,15 +13,15 @@ import { HttpError, jsonBody } from "../reply.ts";
 import { nodeInfoJson, nodeInfoJsonParts } from "../shapes.ts";
 import {
   buildRenderedReply,
+  type IncrementalRenderer,
   renderListReply,
   renderObjectReply,
   shortAndLongRenderers,
-  type IncrementalRenderer,
   withoutIndexHeaders,
 } from "../shared.ts";
 import { catalogOverview } from "./catalog-overview.ts";
 import { requirePathSuffix } from "./selection.ts";
-import { gatewaySummaries, summarizeServices, type Summary, summaryFields } from "./service-summary.ts";
+import { gatewaySummaries, type Summary, summarizeServices, summaryFields } from "./service-summary.ts";
 import { readTopologyInput, serviceTopology } from "./service-topology.ts";
 
 type Page = (context: ApiContext, request: HttpRequest, parameters: ReadParameters) => Promise<HttpReply>;

@@ -5,8 +5,8 @@ import { goQuote } from "../../../core/go/text.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { isPretty, readParameters, refuseNamespace, parseWriteOptions } from "../query.ts";
-import { booleanReply, jsonBody, HttpError } from "../reply.ts";
+import { isPretty, parseWriteOptions, readParameters, refuseNamespace } from "../query.ts";
+import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { buildRenderedReply } from "../shared.ts";
 
 export function kvHistoryRoutes(context: ApiContext): readonly Route[] {

@@ -1,16 +1,16 @@
 /** /v1/kv/: the key-value store. */
 import type { KvOp } from "../../../core/catalog/model/commands.ts";
-import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
+import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
+import { parseUint64 } from "../../../core/go/numbers.ts";
+import { goQuote } from "../../../core/go/text.ts";
 import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { goQuote } from "../../../core/go/text.ts";
 import { kvVersionJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { parseUint64 } from "../../../core/go/numbers.ts";
-import { jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
-import { isPretty, type ReadParameters, readParametersRefusingNs, refuseUnprintableName, parseWriteOptions } from "../query.ts";
+import { isPretty, parseWriteOptions, type ReadParameters, readParametersRefusingNs, refuseUnprintableName } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
 import { booleanReply, HttpError, jsonBody } from "../reply.ts";
 import { kvJson } from "../shapes.ts";

@@ -1,13 +1,14 @@
 /** /v1/agent/metrics, for runtimes whose metrics can be read. */
-import type { MetricLabels, MetricAggregate, MetricGauge, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
-import type { EpochMillis } from "../../../core/types/ids.ts";
+
 import { jsonArray, jsonString, jsonStringMap, sortByBytes } from "../../../core/go/json-write.ts";
-import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Timer } from "../../../core/ports/clock.ts";
+import type { MetricAggregate, MetricGauge, MetricLabels, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import type { EpochMillis } from "../../../core/types/ids.ts";
+import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { notSupported } from "./unsupported.ts";
-import { callerOf } from "../access.ts";
 
 export function isReadableMetrics(metrics: Metrics): metrics is ReadableMetrics {
   return typeof (metrics as Partial<ReadableMetrics>).snapshot === "function";

@@ -2,8 +2,9 @@
  * /v1/agent/metrics?format=prometheus: the text format 0.0.4, with the names and types of Consul's
  * Prometheus sink.
  */
-import type { MetricLabels, MetricAggregate, MetricsTotals } from "../../../core/ports/telemetry.ts";
+
 import { sortByBytes } from "../../../core/go/json-write.ts";
+import type { MetricAggregate, MetricLabels, MetricsTotals } from "../../../core/ports/telemetry.ts";
 
 export const prometheusContentType = "text/plain; version=0.0.4; charset=utf-8";
 

@@ -1,11 +1,11 @@
 /**
  * The parameters that catalog and health reads have in common: `filter`, `near` and `node-meta`.
  */
-import type { MergeDefaultsOption, FilterAndSortOptions } from "../../../core/catalog/model/queries.ts";
+import type { FilterAndSortOptions, MergeDefaultsOption } from "../../../core/catalog/model/queries.ts";
 import type { ApiContext } from "../context.ts";
-import type { HttpRequest } from "../route.ts";
 import { type ReadParameters, readNear, readNodeMeta } from "../query.ts";
 import { HttpError } from "../reply.ts";
+import type { HttpRequest } from "../route.ts";
 
 /** How all catalog and health reads are served. */
 export const catalogHealthServeOptions = { showConsistency: true, errorsCarryIndex: true, dependsOnlyOnTarget: true } as const;

@@ -1,6 +1,7 @@
 /** Sums up the instances of each service, for the lists of /v1/internal/ui/. */
-import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
+
 import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
+import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { foldCase, listedSpelling } from "../../../core/types/names.ts";

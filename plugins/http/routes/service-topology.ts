@@ -5,18 +5,18 @@
  * names no upstreams, so it counts as calling every service in the mesh that it may call.
  */
 import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
+import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
-import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import {
-  findDecidingIntention,
-  type IntentionEnds,
   createIntentionEnd,
+  findDecidingIntention,
   type Intention,
+  type IntentionEnds,
   type Side,
   sameEnds,
 } from "../../../core/connect/intentions.ts";
-import { jsonInInsertionOrder, type JsonTextParts, jsonListFieldParts } from "../../../core/go/json-write.ts";
+import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
 import { proxyDestinationName, summarizeServices, summaryFields } from "./service-summary.ts";

@@ -1,26 +1,27 @@
 /** /v1/session/: creates, destroys, renews and lists sessions. */
-import { millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
+
+import type { WriteOptions } from "../../../core/api/store.ts";
 import type { NewSession } from "../../../core/catalog/model/commands.ts";
+import { sessionRecordShape } from "../../../core/catalog/model/record-tables.ts";
 import type { SessionRecord } from "../../../core/catalog/model/records.ts";
 import { validateSession } from "../../../core/catalog/model/validate-session.ts";
-import type { WriteOptions } from "../../../core/api/store.ts";
+import { millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
+import { JsonError } from "../../../core/go/json.ts";
+import { customUnmarshaler, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
+import { jsonString } from "../../../core/go/json-write.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
+import { jsonReader } from "../../../core/schema/read.ts";
+import { rejected } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { decodeBody, asStruct, optionalBody, asString, asStrings } from "../bodies.ts";
+import { asString, asStrings, asStruct, decodeBody, optionalBody } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
-import { customUnmarshaler, type DecodedFields, struct } from "../../../core/go/json-decode.ts";
-import { JsonError } from "../../../core/go/json.ts";
-import { jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParametersRefusingNs, refuseNamespace, parseWriteOptions } from "../query.ts";
+import { isPretty, parseWriteOptions, readParametersRefusingNs, refuseNamespace } from "../query.ts";
+import { goFieldsOfShape } from "../registration/go-types.ts";
 import { booleanReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
 import { sessionJson } from "../shapes.ts";
 import { buildRenderedReply } from "../shared.ts";
 import { requirePathSuffix } from "./selection.ts";
-import { rejected } from "../../../core/types/errors.ts";
-import { goFieldsOfShape } from "../registration/go-types.ts";
-import { sessionRecordShape } from "../../../core/catalog/model/record-tables.ts";
-import { jsonReader } from "../../../core/schema/read.ts";
 
 export function sessionRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

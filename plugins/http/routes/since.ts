@@ -1,19 +1,19 @@
 /** Since when checks have had their status, their runs, and the outages of removed services. */
 import type { Caller } from "../../../core/acl/acl.ts";
-import { permissionForLocalCheck } from "../../../core/api/local-access.ts";
 import type { CheckRunReport } from "../../../core/api/local.ts";
+import { permissionForLocalCheck } from "../../../core/api/local-access.ts";
 import type { CheckStatusSince } from "../../../core/catalog/model/records.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { jsonInInsertionOrder, jsonString } from "../../../core/go/json-write.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { rejected } from "../../../core/types/errors.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import { callerOf, canReadCheck } from "../access.ts";
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { isPretty, parseWriteOptions, readDatacenter, readParametersRefusingNs, refuseNamespace } from "../query.ts";
 import { HttpError, jsonReply } from "../reply.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { requirePathSuffix } from "./selection.ts";
-import { rejected } from "../../../core/types/errors.ts";
 
 export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
   const { agent } = context;

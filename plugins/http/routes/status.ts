@@ -1,7 +1,8 @@
 /** /v1/status/: the leader, the Raft peers, and the readiness and liveness of this agent. */
+
+import { jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpRequest, Route } from "../extension.ts";
-import { jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import { isPretty, readParameters } from "../query.ts";
 import { jsonReply, textReply } from "../reply.ts";
 

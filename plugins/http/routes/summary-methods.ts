@@ -27,7 +27,7 @@ import type { StringMap } from "../../../core/types/json.ts";
 import { finish, type Steps, visitAll } from "../../../core/types/steps.ts";
 import { healthCountsOf } from "./catalog-overview.ts";
 import { proxyDestinationName } from "./service-summary.ts";
-import { readTopologyInput, type UpstreamsAndDownstreams, findUpstreamsAndDownstreams } from "./service-topology.ts";
+import { findUpstreamsAndDownstreams, readTopologyInput, type UpstreamsAndDownstreams } from "./service-topology.ts";
 
 type Context = PluginContext<unknown>;
 

@@ -3,8 +3,9 @@
  * datacenter can reach it. As in Consul 1.8, an IPv6 address has priority over an IPv4 address, and
  * that over the plain one. For both, a WAN address has priority over a LAN address.
  */
-import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
+
 import type { AgentApi } from "../../../core/api/agent.ts";
+import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 
 export interface AddressTranslation {
   node(record: NodeRecord): NodeRecord;

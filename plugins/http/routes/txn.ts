@@ -1,24 +1,13 @@
 /** /v1/txn: several operations that succeed or fail together. */
-import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
-import { truncatedResultsMessage, isReadOnly, isTreeRead, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
+
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
-import type { SharedRead, ReadMeta } from "../../../core/api/store.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, rejected } from "../../../core/types/errors.ts";
+import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
+import { isReadOnly, isTreeRead, truncatedResultsMessage, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
+import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
+import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
-import {
-  readCheckFields,
-  asStruct,
-  healthCheckGoType,
-  nodeServiceGoType,
-  asNumber,
-  readServiceFields,
-  asString,
-  txnNodeGoType,
-} from "../bodies.ts";
-import type { ApiContext } from "../context.ts";
-import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import {
   bytes,
   type Decoded,
@@ -29,15 +18,27 @@ import {
   struct,
   uint64,
 } from "../../../core/go/json-decode.ts";
-import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { indentJson, jsonArray, jsonArrayPieces, jsonString } from "../../../core/go/json-write.ts";
-import { isPretty, readParameters, parseWriteOptions } from "../query.ts";
-import { jsonBody, jsonHeaders, jsonReply, HttpError } from "../reply.ts";
-import { txnResultJson } from "../shapes.ts";
-import { largeReply } from "../large-reply.ts";
-import { concatInTurns, leaderHeaders } from "../shared.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
-import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError, rejected } from "../../../core/types/errors.ts";
+import {
+  asNumber,
+  asString,
+  asStruct,
+  healthCheckGoType,
+  nodeServiceGoType,
+  readCheckFields,
+  readServiceFields,
+  txnNodeGoType,
+} from "../bodies.ts";
+import type { ApiContext } from "../context.ts";
+import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { largeReply } from "../large-reply.ts";
+import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
+import { HttpError, jsonBody, jsonHeaders, jsonReply } from "../reply.ts";
+import { txnResultJson } from "../shapes.ts";
+import { concatInTurns, leaderHeaders } from "../shared.ts";
 
 const txnOps = slice(
   struct("api.TxnOp", {

@@ -1,7 +1,7 @@
 /** Consul's endpoints that this agent refuses. docs/reference/differences.md gives the reasons. */
 import { AgentError } from "../../../core/types/errors.ts";
-import type { Route } from "../route.ts";
 import { textReply } from "../reply.ts";
+import type { Route } from "../route.ts";
 
 /** For an endpoint that needs something which this runtime or role lacks. */
 export function notSupported(what: string): AgentError {

@@ -1,37 +1,38 @@
 /** Nodes and services of a datacenter, their health, and their network coordinates. */
+
+import { serviceNodeShape } from "../../../core/catalog/model/record-variants.ts";
 import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
 import { schemaOfShape } from "../derived.ts";
 import {
-  trueResponses,
   blockingQuery,
   cached,
-  dc,
-  requestBodySpec,
   catalogHealthReadTrait,
+  dc,
   emptyOkResponses,
-  type OperationTrait,
   filter,
   jsonResponse,
   near,
   noAclRequiredNote,
   nodeMeta,
   type Operation,
-  queryParameter,
   type OperationGroup,
+  type OperationTrait,
+  queryParameter,
+  requestBodySpec,
+  trueResponses,
 } from "../operation.ts";
 import {
   check,
-  coordinate,
   checkServiceNodeSchema,
+  checkStatus,
+  coordinate,
   maybeTime,
-  node,
   namedRecordSchema,
+  node,
   nodeFieldDescriptions,
   service,
-  checkStatus,
 } from "../records.ts";
-import { boolean, fieldsOfType, raftIndexFields, list, map, namedSchema, object, orNull, string, strings } from "../schema.ts";
-import { serviceNodeShape } from "../../../core/catalog/model/record-variants.ts";
+import { boolean, fieldsOfType, list, map, namedSchema, object, orNull, raftIndexFields, string, strings } from "../schema.ts";
 
 const names = {
   service: "The name of the service.",

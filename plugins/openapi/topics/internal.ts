@@ -1,30 +1,31 @@
 /** The reads of the web UI, and routes for features that this agent does not have. */
+
+import { nodeInfoNodeShape } from "../../../core/catalog/model/record-variants.ts";
 import {
   blockingQuery,
   filter,
   jsonResponse,
   noAclRequiredNote,
   type Operation,
-  queryParameter,
   type OperationGroup,
+  queryParameter,
 } from "../operation.ts";
 import { check, nodeFieldDescriptions, recordFields, service } from "../records.ts";
 import {
   anything,
   boolean,
-  fieldsOfType,
   type Fields,
+  fieldsOfType,
   integer,
   list,
   namedSchema,
   object,
-  stringEnum,
   orNull,
   string,
+  stringEnum,
   strings,
 } from "../schema.ts";
 import { gatewayAclNote, instancesAclNote } from "./catalog.ts";
-import { nodeInfoNodeShape } from "../../../core/catalog/model/record-variants.ts";
 
 const nodeInfo = namedSchema(
   "NodeDetails",

@@ -1,19 +1,19 @@
 /** Keys, the sessions that lock them, and transactions. */
 import {
-  trueResponses,
-  blockingQuery,
+  aclFilteredHeader,
   binarySchema,
+  blockingQuery,
   cas,
   dc,
-  requestBodySpec,
-  aclFilteredHeader,
-  presenceFlagSchema,
   jsonResponse,
   leaderHeaders,
   type Operation,
-  queryParameter,
-  serverReadParameters,
   type OperationGroup,
+  presenceFlagSchema,
+  queryParameter,
+  requestBodySpec,
+  serverReadParameters,
+  trueResponses,
 } from "../operation.ts";
 import {
   check,
@@ -27,16 +27,16 @@ import {
   session,
 } from "../records.ts";
 import {
-  boolean,
   anyOf,
+  boolean,
   int64,
   integer,
   list,
   namedSchema,
   object,
-  stringEnum,
   orNull,
   string,
+  stringEnum,
   strings,
   uint64,
 } from "../schema.ts";

@@ -1,21 +1,22 @@
 /** The services and checks of one agent, and the same operations through another agent. */
+
+import { apiAgentServiceShape as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
 import {
-  dc,
-  requestBodySpec,
-  emptyOkResponses,
-  type OperationTrait,
-  filter,
   aclFilteredHeader,
-  responseHeader,
+  dc,
+  emptyOkResponses,
+  filter,
   jsonResponse,
   type Operation,
-  queryParameter,
   type OperationGroup,
+  type OperationTrait,
+  queryParameter,
+  requestBodySpec,
+  responseHeader,
   wait,
 } from "../operation.ts";
-import { check, maybeTime, namedRecordSchema, serviceFieldDescriptions, checkStatus } from "../records.ts";
-import { boolean, fieldsOfType, anyOf, integer, list, map, namedSchema, object, stringEnum, orNull, string } from "../schema.ts";
-import { apiAgentServiceShape as agentServiceShape } from "../../../core/catalog/model/record-variants.ts";
+import { check, checkStatus, maybeTime, namedRecordSchema, serviceFieldDescriptions } from "../records.ts";
+import { anyOf, boolean, fieldsOfType, integer, list, map, namedSchema, object, orNull, string, stringEnum } from "../schema.ts";
 
 const agentService = namedRecordSchema(
   "AgentService",

@@ -1,30 +1,30 @@
 /** Prepared queries. */
 import {
+  aclFilteredHeader,
   blockingQuery,
   cached,
-  dc,
-  requestBodySpec,
-  emptyOkResponses,
   consistencyHeader,
-  aclFilteredHeader,
+  dc,
+  emptyOkResponses,
   indexHeader,
   jsonResponse,
   leaderHeaders,
   maxStale,
-  queryParameter,
-  serverReadParameters,
   type OperationGroup,
+  queryParameter,
+  requestBodySpec,
+  serverReadParameters,
 } from "../operation.ts";
-import { createdIdSchema, checkServiceNodeSchema, queryMetaFieldSchemas } from "../records.ts";
+import { checkServiceNodeSchema, createdIdSchema, queryMetaFieldSchemas } from "../records.ts";
 import {
   boolean,
   fieldsOfType,
-  raftIndexFields,
   integer,
   list,
   namedSchema,
   object,
   orNull,
+  raftIndexFields,
   string,
   stringMap,
   strings,

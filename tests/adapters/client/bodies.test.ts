@@ -8,8 +8,8 @@ import { toRequestInit } from "../../../adapters/client/fetch/request-init.ts";
 import { verifyIntegrity, withHeaders } from "../../../adapters/client/fetch/response.ts";
 import { encodeRequest } from "../../../adapters/client/node-http/request.ts";
 import { toResponse } from "../../../adapters/client/node-http/response.ts";
-import { settle } from "../../support/virtual-clock.ts";
 import { assert, it, itWithCleanup } from "../../support/harness.ts";
+import { settle } from "../../support/virtual-clock.ts";
 import { range } from "./fake-agent.ts";
 import { replace } from "./scripted/virtual-time.ts";
 

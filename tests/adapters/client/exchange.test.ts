@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { Readable, Writable } from "node:stream";
 import { type Connection, exchange } from "../../../adapters/client/node-http/exchange.ts";
-import { settle } from "../../support/virtual-clock.ts";
 import { assert, it } from "../../support/harness.ts";
+import { settle } from "../../support/virtual-clock.ts";
 
 function start(fields: object, failure?: Error) {
   const lengths: number[] = [];

@@ -12,16 +12,16 @@ import { promisify } from "node:util";
 import { bootId } from "../../../adapters/node-api/boot-id.ts";
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
-import { withLivenessSockets } from "../../../adapters/node-api/liveness-socket.ts";
 import {
   fileLockName,
+  type LockOptions,
   lockDirectory,
   lockName,
-  type LockOptions,
   requireUnlocked,
 } from "../../../adapters/node-api/directory-lock.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/files.ts";
+import { withLivenessSockets } from "../../../adapters/node-api/liveness-socket.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 

@@ -1,7 +1,7 @@
-import { fc } from "../../support/property.ts";
 import { OutputTail } from "../../../adapters/node-api/processes.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 describe("the tail of a command's output", () => {
   it("OutputTail keeps the last bytes and counts all of them, for any chunking", () => {

@@ -1,6 +1,6 @@
 import { dial } from "../../../adapters/shared/dial.ts";
-import type { Millis } from "../../../core/types/ids.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

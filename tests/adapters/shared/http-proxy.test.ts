@@ -1,10 +1,10 @@
 import { createHttpClient } from "../../../adapters/shared/http-client.ts";
-import { World } from "../../simulator/world.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { World } from "../../simulator/world.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** Asks for http://far.example:81/a through a proxy that says `lines`, one after each message. */

@@ -3,10 +3,10 @@
  * it.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type WalFileOperation, WalLog, type RecoveredWal } from "../../../adapters/shared/wal-log.ts";
-import { encodeDurableMark, durableMarkFileName } from "../../../adapters/shared/wal-mark.ts";
-import { SimFiles, sectorBytes } from "../../simulator/files.ts";
+import { type RecoveredWal, type WalFileOperation, WalLog } from "../../../adapters/shared/wal-log.ts";
+import { durableMarkFileName, encodeDurableMark } from "../../../adapters/shared/wal-mark.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
+import { SimFiles, sectorBytes } from "../../simulator/files.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 class Disk {

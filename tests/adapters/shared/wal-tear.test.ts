@@ -2,11 +2,12 @@
  * Tests what a power failure may do to the last record, and what it cannot do. Covers every way in
  * which a write can be cut short, and every bit that can flip.
  */
-import { fc } from "../../support/property.ts";
+
 import { encodeRecord, encodeSegmentHeader, firstRecordOffset, scanSegment } from "../../../adapters/shared/wal.ts";
 import { encodeBatch } from "../../../adapters/shared/wal-batch.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 const sectorBytes = 64;
 const header = { number: 1, firstSequence: 1, salt: new Uint8Array(8).fill(9), sectorBytes };

@@ -1,4 +1,3 @@
-import { fc } from "../../support/property.ts";
 import { decodeHead, encodeHead } from "../../../adapters/shared/snapshot-file.ts";
 import {
   decodeSegmentHeader,
@@ -10,6 +9,7 @@ import {
 import { encodeBatch, type WalBatch } from "../../../adapters/shared/wal-batch.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 const header = { number: 3, firstSequence: 17, salt: new Uint8Array(8).fill(9), sectorBytes: 64 };
 const begin = firstRecordOffset(header);

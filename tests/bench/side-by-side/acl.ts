@@ -7,8 +7,8 @@ import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
 import { alternating } from "./alternating.ts";
 import type { Figure } from "./figures.ts";
 import { dnsLoad, load, type Requests } from "./load.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 import { registerServices } from "./services.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
 
 const rules = `
   key_prefix "bench" { policy = "write" }

@@ -1,7 +1,7 @@
 /** Measures answers that no two requests share, compressed as Consul's Go client asks for them. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 
 export async function* agent(options: BenchOptions): AsyncGenerator<Figure> {
   const { ports } = await startServer(options);

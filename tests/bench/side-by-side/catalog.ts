@@ -4,7 +4,7 @@
  */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 
 export async function* catalog(options: BenchOptions): AsyncGenerator<Figure> {
   const { ports } = await startServer(options);

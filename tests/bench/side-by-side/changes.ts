@@ -8,8 +8,8 @@ import { consulPath, type RunningAgent, temporaryFolder } from "../../support/pr
 import { alternating } from "./alternating.ts";
 import { type Figure, meanOf } from "./figures.ts";
 import { load } from "./load.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 import { memoryOf } from "./process.ts";
-import { startServer, type BenchOptions } from "./options.ts";
 
 const keepsNothing = "changes { max_count = 0 } kv_history { max_versions = 0 }";
 /** Long enough to fill both memories, so that each write also forgets something. */

@@ -2,9 +2,9 @@
 import { RunningAgent, temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import type { Figure } from "./figures.ts";
-import { load, dnsThroughput, warmUp } from "./load.ts";
+import { dnsThroughput, load, warmUp } from "./load.ts";
+import { type BenchOptions, settings, startServer } from "./options.ts";
 import { instances, registerServices } from "./services.ts";
-import { settings, startServer, type BenchOptions } from "./options.ts";
 
 export async function* client(options: BenchOptions): AsyncGenerator<Figure> {
   const { command, seconds } = options;

@@ -2,11 +2,11 @@
  * Measures a cluster of three servers: the time until it is ready, requests through the leader and
  * through a follower, and the effect of the leader's death.
  */
-import { waitForResponse, Group, type Server, until, write } from "../../support/group.ts";
+import { Group, type Server, until, waitForResponse, write } from "../../support/group.ts";
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
+import { type BenchOptions, firstWrite, settings } from "./options.ts";
 import { processorOf } from "./process.ts";
-import { firstWrite, settings, type BenchOptions } from "./options.ts";
 
 interface Check {
   readonly CheckID: string;

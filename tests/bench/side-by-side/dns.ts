@@ -1,8 +1,8 @@
 /** Measures DNS, for each kind of question. */
 import type { Figure } from "./figures.ts";
 import { dnsThroughput } from "./load.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 import { registerServices } from "./services.ts";
-import { startServer, type BenchOptions } from "./options.ts";
 
 export async function* dns(options: BenchOptions): AsyncGenerator<Figure> {
   const agent = await startServer(options);

@@ -5,7 +5,7 @@
 import http from "node:http";
 import type { RunningAgent } from "../../support/program.ts";
 import type { Figure } from "./figures.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 
 const keys = 100_000;
 const services = 5000;

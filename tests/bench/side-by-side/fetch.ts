@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { root, runtimeProgram, temporaryFolder } from "../../support/program.ts";
 import { type Figure, median } from "./figures.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 
 /** The two take turns this often, because the machine drifts by more than they differ. */
 const callsPerTurn = 50;

@@ -3,7 +3,7 @@ import { build } from "esbuild";
 import { consulPath, root } from "../../support/program.ts";
 import { startWorkerd, workerFolder } from "../../support/workerd.ts";
 import { type Figure, median } from "./figures.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 
 const token = "a-token-of-enough-length";
 const writes = 200;

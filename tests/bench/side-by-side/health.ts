@@ -1,8 +1,8 @@
 /** Measures queries for the healthy instances of a service, with few and with many instances. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 import { instances, registerServices } from "./services.ts";
-import { startServer, type BenchOptions } from "./options.ts";
 
 export async function* health(options: BenchOptions): AsyncGenerator<Figure> {
   const agent = await startServer(options);

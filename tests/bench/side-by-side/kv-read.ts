@@ -1,7 +1,7 @@
 /** Measures reads of one key in each of the three consistency modes. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 
 export async function* kvRead(options: BenchOptions): AsyncGenerator<Figure> {
   const agent = await startServer(options);

@@ -1,7 +1,7 @@
 /** Measures writes of keys to a single server. Each answer means that the write is on the disk. */
 import type { Figure } from "./figures.ts";
 import { load, warmUp } from "./load.ts";
-import { startServer, type BenchOptions } from "./options.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 
 export async function* kvWrite(options: BenchOptions): AsyncGenerator<Figure> {
   const { ports } = await startServer(options);

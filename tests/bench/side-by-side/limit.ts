@@ -7,8 +7,8 @@ import { alternating } from "./alternating.ts";
 import { hasRuntime, type Server, startBare } from "./bare.ts";
 import type { Figure } from "./figures.ts";
 import { load, type Requests } from "./load.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 import { exchange, openConnection } from "./raw-client.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
 
 const oneKey = "/v1/kv/bench/0";
 /** As in requests.lua. */

@@ -22,13 +22,13 @@ import { kvRead } from "./kv-read.ts";
 import { kvWrite } from "./kv-write.ts";
 import { limit } from "./limit.ts";
 import { memory } from "./memory.ts";
+import type { BenchOptions } from "./options.ts";
 import { productionAgent } from "./production/agent.ts";
 import { productionCluster, productionRestricted, productionServers } from "./production/cluster.ts";
 import { productionConnect } from "./production/connect.ts";
 import { scale as atScale } from "./scale.ts";
 import type { FamilyName } from "./side-by-side.ts";
 import { startup } from "./startup.ts";
-import type { BenchOptions } from "./options.ts";
 import { watch } from "./watch.ts";
 import { write } from "./write.ts";
 

@@ -6,8 +6,8 @@ import { connect } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { temporaryFolder } from "../../support/program.ts";
 import type { Figure } from "./figures.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 import { memoryOf } from "./process.ts";
-import { startServer, type BenchOptions } from "./options.ts";
 
 const keys = 100_000;
 const clients = 64;

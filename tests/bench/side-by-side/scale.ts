@@ -7,6 +7,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { type RunningAgent, temporaryFolder } from "../../support/program.ts";
 import type { Figure } from "./figures.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 import { memoryOf } from "./process.ts";
 import { type Catalog, checksOf, type Instance, instancesPerNode, inventCatalog, seeded } from "./production/catalog.ts";
 import { operationsOfNode } from "./production/deployment.ts";
@@ -15,7 +16,6 @@ import { figure, peakOf } from "./production/meters.ts";
 import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
 import { longestStall } from "./stalls.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
 
 const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 4000];
 /** Scale 1 of the production catalog has 50,000 instances. */

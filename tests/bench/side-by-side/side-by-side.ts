@@ -16,11 +16,11 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../../core/types/errors.ts";
 import { findPeer } from "../../support/peer.ts";
+import { root } from "../../support/system.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
 import { plot } from "./plot.ts";
 import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
-import { root } from "../../support/system.ts";
 
 const scaled = ["production-cluster", "production-servers", "production-restricted", "production-agent"] as const;
 /** The parts of the family `production`. Each is a measurement of its own. */

@@ -7,8 +7,8 @@ import { findPeer } from "../../support/peer.ts";
 import { run } from "../../support/program.ts";
 import { hasRuntime, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
+import { type BenchOptions, startServer } from "./options.ts";
 import { memoryOf, processorOf } from "./process.ts";
-import { startServer, type BenchOptions } from "./options.ts";
 
 /** Milliseconds to wait until the work that follows a start is done. */
 const settled = 2000;

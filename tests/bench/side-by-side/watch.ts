@@ -6,9 +6,9 @@ import type { Socket } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import { hasRuntime, type Server, startBare } from "./bare.ts";
 import { type Figure, median } from "./figures.ts";
+import { type BenchOptions, put, startServer } from "./options.ts";
 import { memoryOf } from "./process.ts";
 import { exchange, openConnection } from "./raw-client.ts";
-import { put, startServer, type BenchOptions } from "./options.ts";
 
 const watchers = 2000;
 /**

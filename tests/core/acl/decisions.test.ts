@@ -12,9 +12,9 @@ import { Catalog } from "../../../core/catalog/catalog.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { policyCharactersMax } from "../../../core/types/work-limits.ts";
 import { authorizationRequestOf, permissionOf, permissionsOf } from "../../../plugins/acl/authorization.ts";
+import { hcl } from "../../support/acl.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { linksTo, putToken, tokenOf } from "../../support/acl-records.ts";
-import { hcl } from "../../support/acl.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

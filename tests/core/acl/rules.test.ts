@@ -5,12 +5,12 @@ import { templates } from "../../../core/acl/templates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { policyCharactersMax } from "../../../core/types/work-limits.ts";
+import { validateTemplatedPolicy } from "../../../plugins/acl/admin/sources.ts";
+import { rulesText } from "../../../plugins/acl/explain.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
-import { rulesText } from "../../../plugins/acl/explain.ts";
-import { validateTemplatedPolicy } from "../../../plugins/acl/admin/sources.ts";
 
 const accessBy = (...texts: string[]) => callerWith(grantsWith(texts)).authorizer;
 

@@ -1,8 +1,9 @@
 /** An agent that follows its configuration files, on a simulated machine. */
-import type { SimHost } from "../../simulator/host.ts";
-import { World } from "../../simulator/world.ts";
+
 import { Agent } from "../../../core/agent/agent.ts";
 import { type ConfigSources, emptySources, loadConfig } from "../../../core/config/load.ts";
+import type { SimHost } from "../../simulator/host.ts";
+import { World } from "../../simulator/world.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "../config/host.ts";
 

@@ -1,8 +1,8 @@
 import { AgentStore } from "../../../core/agent/store.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
+import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
-import { noMetrics } from "../../../core/ports/telemetry.ts";
 
 const rejection = { code: "rate-limited", message: "RPC rate limit exceeded" };
 

@@ -5,20 +5,20 @@
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import type { Leader } from "../../../core/agent/leader/leader.ts";
-import { createLeader } from "../../support/leader.ts";
+import type { ServerStore } from "../../../core/agent/server/store.ts";
+import type { SavedSnapshot } from "../../../core/api/archive.ts";
 import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
 import { dryRunRestore, verifyArchive } from "../../../core/archive/verify.ts";
-import { parseEntry } from "../../../core/connect/entry-rules.ts";
-import type { ServerStore } from "../../../core/agent/server/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
-import type { SavedSnapshot } from "../../../core/api/archive.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
+import { transferStallMax, transferTimeMax } from "../../../core/time/transfer.ts";
 import { type Bytes, concat, piecesOf, readWhole, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { transferStallMax, transferTimeMax } from "../../../core/time/transfer.ts";
 import { turnMax } from "../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { createLeader } from "../../support/leader.ts";
 import { registration } from "../../support/registration.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,10 +1,11 @@
 /** Odd CAs in archives. tests/interop/connect-ca.test.ts has real ones. */
+
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { ConsulCaReader, encodeCaRecords } from "../../../core/archive/consul-ca.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { validateRow } from "../../../core/catalog/snapshot/rows.ts";
 import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 
 function imported({ Provider = "consul", PrivateKeyBits = 256, RootCert = "root" } = {}) {
   const ca = new ConsulCaReader();

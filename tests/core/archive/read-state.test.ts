@@ -3,16 +3,16 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { fc } from "../../support/property.ts";
+import { readArchive } from "../../../core/archive/format.ts";
 import { scanState, translateState } from "../../../core/archive/read-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import { readArchive } from "../../../core/archive/format.ts";
+import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { packValues } from "../../../core/rpc/packed.ts";
-import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";
 
 async function captured(): Promise<Bytes> {

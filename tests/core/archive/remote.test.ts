@@ -2,13 +2,13 @@
 import { randomBytes } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { compression } from "../../../adapters/node-api/compression.ts";
-import { encode } from "../../../core/codec/msgpack.ts";
-import { type Bytes, equalBytes, readWhole } from "../../../core/types/bytes.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 import { RemoteSnapshotApi } from "../../../core/archive/remote.ts";
+import { encode } from "../../../core/codec/msgpack.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { type Bytes, equalBytes, readWhole } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** A connection on which nothing ever arrives. */
 function silentStream(): { readonly stream: ByteStream; readonly aborted: () => boolean } {

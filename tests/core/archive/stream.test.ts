@@ -2,11 +2,12 @@
  * Snapshots between agents, also through a server that only forwards the request, as Consul's
  * followers do.
  */
-import { encode } from "../../../core/codec/msgpack.ts";
-import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
-import { fetchSnapshot, pushSnapshot, serveSnapshotStream } from "../../../core/archive/stream.ts";
+
 import type { SnapshotApi } from "../../../core/api/archive.ts";
+import { fetchSnapshot, pushSnapshot, serveSnapshotStream } from "../../../core/archive/stream.ts";
+import { encode } from "../../../core/codec/msgpack.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
+import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
 import { concat, readWhole, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";

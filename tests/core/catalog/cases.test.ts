@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it, trapAmbient } from "../../support/harness.ts";
-import { parseCases, runCase } from "./catalog-script.ts";
 import { root } from "../../support/system.ts";
+import { parseCases, runCase } from "./catalog-script.ts";
 
 const folder = join(root, "tests/cases/catalog");
 

@@ -14,7 +14,7 @@
  *
  * The names s1, s2… stand for the UUIDs of sessions, and id1, id2… for those of nodes.
  */
-import type { OrderedMap } from "../../../core/structures/ordered-map.ts";
+
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type {
   Command,
@@ -24,7 +24,7 @@ import type {
   TxnOp,
   TxnResult,
 } from "../../../core/catalog/model/commands.ts";
-import type { Evaluation, Query, FilterAndSortOptions } from "../../../core/catalog/model/queries.ts";
+import type { Evaluation, FilterAndSortOptions, Query } from "../../../core/catalog/model/queries.ts";
 import type {
   CheckRecord,
   KvRecord,
@@ -33,6 +33,7 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from "../../../core/catalog/model/records.ts";
+import type { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 

@@ -2,9 +2,9 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Change, defaultRetention, type Retention } from "../../../core/catalog/model/changes.ts";
 import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
-import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
 import { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";

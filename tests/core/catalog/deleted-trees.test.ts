@@ -1,9 +1,9 @@
 /** A tree of keys is deleted at once. Its memory is freed bit by bit, which nobody can notice. */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, TxnOp } from "../../../core/catalog/model/commands.ts";
+import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { Journal } from "../../../core/catalog/tables/journal.ts";
 import { KvTable } from "../../../core/catalog/tables/kv-table.ts";
-import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -1,13 +1,13 @@
-import { filterBudget } from "../../../core/types/budget.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { anyCharacter, fc } from "../../support/property.ts";
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkServiceNodeFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
 import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
+import { filterBudget } from "../../../core/types/budget.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";
 
 /** The four instances with which tests/cases/filter.txt was recorded. */

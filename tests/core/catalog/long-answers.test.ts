@@ -3,8 +3,8 @@
  * meanwhile.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import type { KvOp, Command } from "../../../core/catalog/model/commands.ts";
-import { resultFromItems, type Query } from "../../../core/catalog/model/queries.ts";
+import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
+import { type Query, resultFromItems } from "../../../core/catalog/model/queries.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";

@@ -1,19 +1,20 @@
 /** Properties that hold after any sequence of commands. */
-import { fc } from "../../support/property.ts";
+
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { scanState, translateState } from "../../../core/archive/read-state.ts";
+import { writeState } from "../../../core/archive/write-state.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { Query, Topic } from "../../../core/catalog/model/queries.ts";
 import { SnapshotReader } from "../../../core/catalog/snapshot/snapshot.ts";
 import { Tables } from "../../../core/catalog/tables/tables.ts";
 import { Watches } from "../../../core/catalog/tables/watch.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/types/bytes.ts";
-import { assert, describe, it } from "../../support/harness.ts";
-import { anyCommand, anyKvOp, sessionIds } from "./random-commands.ts";
-import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { scanState, translateState } from "../../../core/archive/read-state.ts";
-import { writeState } from "../../../core/archive/write-state.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
+import { type Bytes, compareAsUtf8, concat, equalBytes } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
+import { anyCommand, anyKvOp, sessionIds } from "./random-commands.ts";
 
 const history = fc.array(anyCommand, { maxLength: 60 });
 

@@ -2,11 +2,12 @@
  * Random commands with few names, so that they affect the same records. For properties that hold
  * after any sequence of commands.
  */
-import { fc } from "../../support/property.ts";
+
 import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { fc } from "../../support/property.ts";
 
 const anyKey = fc.constantFrom("a", "a/", "a/b", "a/b/c", "a/c", "b", "b/a", "é", "😀");
 const anyNode = fc.constantFrom("n1", "n2", "N2");

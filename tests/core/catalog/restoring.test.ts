@@ -2,12 +2,13 @@
  * An operator's snapshot that arrives through the log. It has the same result on every server, and
  * no index is used twice.
  */
-import { fc } from "../../support/property.ts";
+
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { checkFields } from "../../support/registration.ts";
 import { anyCommand } from "./random-commands.ts";
 

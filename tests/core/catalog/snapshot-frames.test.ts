@@ -5,10 +5,10 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Command, commandDepthMax, type RegisterCommand } from "../../../core/catalog/model/commands.ts";
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
-import type { JsonObject } from "../../../core/types/json.ts";
 import { frameBytesTarget } from "../../../core/catalog/snapshot/snapshot.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
+import type { JsonObject } from "../../../core/types/json.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 

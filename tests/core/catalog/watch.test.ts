@@ -1,7 +1,7 @@
-import { fc } from "../../support/property.ts";
 import { topics, Watches } from "../../../core/catalog/tables/watch.ts";
 import { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 /** Watches these topics. Returns an array to which the watchers that fire add their names. */
 function watched(watches: Watches, names: Readonly<Record<string, readonly string[]>>): string[] {

@@ -1,4 +1,4 @@
-import { ByteBudget, BudgetedByteSource } from "../../../core/codec/byte-budget.ts";
+import { BudgetedByteSource, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

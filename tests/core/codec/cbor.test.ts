@@ -1,7 +1,7 @@
 import { decode, decodeZeroCopy, depthMax, encode, encodeToScratch, tryDecode } from "../../../core/codec/cbor.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { anyCharacter, fc } from "../../support/property.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 
 /**
  * Encoded before anything else in this process: the first large batch of a server once came out as

@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fc } from "../../support/property.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
 import { lzwDecodeInSteps, lzwEncode } from "../../../core/codec/lzw.ts";
-import { finish } from "../../../core/types/steps.ts";
-import { ceilLog10, ceilLog2, log10, log2 } from "../../../core/structures/log2.ts";
+import { ceilLog2, ceilLog10, log2, log10 } from "../../../core/structures/log2.ts";
 import { toHex, utf8 } from "../../../core/types/bytes.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { bytesOf } from "../swim/support.ts";
+import { fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";
+import { bytesOf } from "../swim/support.ts";
 
 const lzwDecode = (packed: Uint8Array, bytesMax: number) => finish(lzwDecodeInSteps(packed, bytesMax));
 

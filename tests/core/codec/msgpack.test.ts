@@ -1,4 +1,4 @@
-import { fc } from "../../support/property.ts";
+import { Fields } from "../../../core/codec/fields.ts";
 import {
   decode,
   depthMax,
@@ -10,11 +10,11 @@ import {
   Malformed,
   type Value,
 } from "../../../core/codec/msgpack.ts";
-import { Fields } from "../../../core/codec/fields.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { bytesOf } from "../swim/support.ts";
 
 /** A reader whose source returns `chunk` bytes at a time. */

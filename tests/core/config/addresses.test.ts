@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { NetworkAddress } from "../../../core/ports/host.ts";
-import { fc } from "../../support/property.ts";
 import { expandEmbeddedAddress } from "../../../core/config/addresses/addresses.ts";
 import { expandTemplate } from "../../../core/config/addresses/sockaddr.ts";
+import type { NetworkAddress } from "../../../core/ports/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { configHost } from "./host.ts";
+import { fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";
+import { configHost } from "./host.ts";
 
 /** The machine on which tests/cases/config/addresses.txt was recorded. */
 function recordedMachine(): readonly NetworkAddress[] {

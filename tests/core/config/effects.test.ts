@@ -4,12 +4,12 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { configKeys, type KeyRow } from "../../../core/config/schema/keys.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { configKeys, type KeyRow } from "../../../core/config/schema/keys.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { configHost } from "./host.ts";
 import { root } from "../../support/system.ts";
+import { configHost } from "./host.ts";
 
 /** Values for the keys that do not take every value of their type, and all else that they need. */
 const samples: Readonly<Record<string, string>> = {

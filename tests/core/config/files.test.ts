@@ -1,4 +1,4 @@
-import { loadConfig, emptySources } from "../../../core/config/load.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";

@@ -1,6 +1,6 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
-import { configKeys } from "../../../core/config/schema/keys.ts";
 import { type ConfigSources, emptySources, loadConfig, loadServicesFromFile } from "../../../core/config/load.ts";
+import { configKeys } from "../../../core/config/schema/keys.ts";
 import { unsupportedKeyGroups } from "../../../core/config/schema/unsupported.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";

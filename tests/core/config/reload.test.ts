@@ -1,7 +1,7 @@
 import type { AgentConfig } from "../../../core/config/config.ts";
-import { configKeys } from "../../../core/config/schema/keys.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { keyOfField, planReload, reloadableFields } from "../../../core/config/reload.ts";
+import { configKeys } from "../../../core/config/schema/keys.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 

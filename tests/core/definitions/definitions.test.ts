@@ -1,12 +1,12 @@
-import { fc } from "../../support/property.ts";
 import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { parseCheckRegistration, parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
-import { type LiteralJson, parseLiteralJson } from "../../../core/go/json.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { type LiteralJson, parseLiteralJson } from "../../../core/go/json.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { parseCheckRegistration, parseServiceRegistration } from "../../../plugins/http/registration/parse.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { readCases } from "../config/cases.ts";
 import { configHost } from "../config/host.ts";
 

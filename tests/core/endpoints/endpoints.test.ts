@@ -1,12 +1,12 @@
-import { fc } from "../../support/property.ts";
-import { CoordinateBatch } from "../../../core/endpoints/coordinate-batch.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, type Encodable, encode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode, isMap, Malformed, type Value } from "../../../core/codec/msgpack.ts";
+import { CoordinateBatch } from "../../../core/endpoints/coordinate-batch.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { recordingLogger, servedCatalog, type ServedCatalog } from "./rpc-pair.ts";
+import { fc } from "../../support/property.ts";
+import { recordingLogger, type ServedCatalog, servedCatalog } from "./rpc-pair.ts";
 
 type Shown = null | boolean | number | bigint | string | readonly Shown[] | { readonly [key: string]: Shown };
 

@@ -1,9 +1,10 @@
 /** Tests which calls on the server port are passed on to another datacenter. */
-import { withDatacenterForwarding } from "../../../core/endpoints/dispatch/remote-datacenter.ts";
+
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../core/codec/msgpack.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { withDatacenterForwarding } from "../../../core/endpoints/dispatch/remote-datacenter.ts";
 import type { RpcHandler } from "../../../core/rpc/server.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const here: RpcHandler = async () => "here";

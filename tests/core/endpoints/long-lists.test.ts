@@ -2,21 +2,23 @@
  * Tests long lists between a server and a client agent. They are encoded and decoded in turns, and
  * must be the same as if they were handled at once.
  */
-import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
+
 import { ResponseDecoder } from "../../../core/agent/client/response-decoder.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
+import type { SharedRead, StoreApi } from "../../../core/api/store.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, type Encodable, encode, type Encoded } from "../../../core/codec/msgpack.ts";
+import { decode, type Encodable, type Encoded, encode } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
-import type { SharedRead, StoreApi } from "../../../core/api/store.ts";
-import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { withoutSince } from "../../support/without-since.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { withoutSince } from "../../support/without-since.ts";
 import { fillCatalog } from "../catalog/long-catalog.ts";
 import { platformCrypto } from "../swim/support.ts";
 import {
@@ -29,7 +31,6 @@ import {
   startServer,
   testConfig,
 } from "./rpc-pair.ts";
-import { disabledAclApi } from "../../../core/api/acl.ts";
 
 const meta = { index: 7, knownLeader: true, lastContact: 0 };
 

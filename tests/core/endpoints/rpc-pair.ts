@@ -2,28 +2,29 @@
  * Servers that share one catalog, and the store of a client agent that asks them, over a network in
  * memory.
  */
-import { ClientStore } from "../../../core/agent/client/store.ts";
-import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
+
 import { ServerCalls } from "../../../core/agent/client/calls.ts";
 import { ServerList } from "../../../core/agent/client/server-list.ts";
+import { ClientStore } from "../../../core/agent/client/store.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
+import type { ClusterApi } from "../../../core/api/cluster.ts";
+import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import type { ClusterApi } from "../../../core/api/cluster.ts";
-import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
+import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Crypto } from "../../../core/ports/crypto.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../../core/rpc/server.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { noServerMonitor } from "../../support/current-server.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
-import { disabledAclApi } from "../../../core/api/acl.ts";
-import { noServerMonitor } from "../../support/current-server.ts";
 
 const random = { uint32: () => 0x80000000, fork: () => random };
 

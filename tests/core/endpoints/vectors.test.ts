@@ -2,25 +2,26 @@
  * Decodes calls that were recorded between a client agent and a server of Consul 1.8.7. Encoding
  * the result must give the recorded bytes again.
  */
-import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+
+import type { Command } from "../../../core/catalog/model/commands.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, type Encodable, encode, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
+import { decode, type Encodable, encode, isMap, type Value, type ValueMap } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
-import { readRequest, readResponse } from "../../../core/rpc/codec.ts";
+import { decodeDeregister, decodeRegister, nodeServiceList } from "../../../core/endpoints/catalog.ts";
+import { decodeCoordinateUpdate } from "../../../core/endpoints/coordinate.ts";
+import type { ReadMethod } from "../../../core/endpoints/dispatch/read-method.ts";
+import { decodeKvOp, encodeKvResult } from "../../../core/endpoints/kvs.ts";
+import { readMethods, rpcCallsForCommand } from "../../../core/endpoints/methods.ts";
+import { decodeSessionOp } from "../../../core/endpoints/session.ts";
+import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
 import {
   decodeQueryMeta,
   decodeQueryOptions,
   encodeQueryMeta,
   encodeQueryOptions,
 } from "../../../core/endpoints/wire/query-options.ts";
-import { decodeDeregister, decodeRegister, nodeServiceList } from "../../../core/endpoints/catalog.ts";
-import { decodeCoordinateUpdate } from "../../../core/endpoints/coordinate.ts";
-import { decodeKvOp, encodeKvResult } from "../../../core/endpoints/kvs.ts";
-import { rpcCallsForCommand, readMethods } from "../../../core/endpoints/methods.ts";
-import type { ReadMethod } from "../../../core/endpoints/dispatch/read-method.ts";
-import { decodeSessionOp } from "../../../core/endpoints/session.ts";
-import { decodeTxn, encodeTxnResult } from "../../../core/endpoints/txn.ts";
-import type { Command } from "../../../core/catalog/model/commands.ts";
+import { readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { withoutEmpty } from "../../support/response-diff.ts";

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { anyCharacter, fc } from "../../support/property.ts";
 import { compileGroupFinder, compileRegex } from "../../../core/go/regexp.ts";
 import { filterBudget } from "../../../core/types/budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";
 
 const cases = readFileSync(join(root, "tests/cases/go/regex.txt"), "utf8");

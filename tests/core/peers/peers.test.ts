@@ -2,7 +2,7 @@
  * Connections between servers: frames out of any chunks, handshakes, requests, and what a broken
  * connection means.
  */
-import { fc } from "../../support/property.ts";
+
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
 import { decodeFailure, encodeFailure, encodeHello, type ServerSelfReport } from "../../../core/peers/handshake.ts";
 import { Peers } from "../../../core/peers/peers.ts";
@@ -14,6 +14,7 @@ import { AgentError, leadershipLostMessage } from "../../../core/types/errors.ts
 import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { helloOf } from "../../support/hello.ts";
+import { fc } from "../../support/property.ts";
 import { streamPair, VirtualWorld } from "../../support/virtual.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 

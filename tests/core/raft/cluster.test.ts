@@ -3,8 +3,9 @@
  * when all faults have ended, they must make progress. A failure names its seed, and RAFT_SEED=n
  * runs only that one.
  */
-import { Cluster } from "../../support/raft-cluster.ts";
+
 import { assert, describe, it } from "../../support/harness.ts";
+import { Cluster } from "../../support/raft-cluster.ts";
 
 const seeds =
   process.env["RAFT_SEED"] === undefined

@@ -2,7 +2,7 @@
  * A peer, or an attacker that poses as one, may send anything. The machine keeps its invariants.
  * It throws only `log-conflict`, and leaves its log as it was.
  */
-import { randomBelow, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow } from "../../../core/ports/random.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage, type WriteTicket } from "../../../core/raft/messages.ts";

@@ -1,7 +1,7 @@
-import { fc } from "../../support/property.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { RaftLog } from "../../../core/raft/log.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 /** A simple log that keeps everything as it came, for comparison. */
 class PlainLog {

@@ -2,17 +2,18 @@
  * Large commands in pieces. A complete command comes out as it went in, and an incomplete one never
  * comes out. tests/cases/raft/pieces.txt tests them in a group.
  */
-import { fc } from "../../support/property.ts";
+
 import { MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
 import { WriteReceiver, WriteSender } from "../../../core/agent/server/large-writes.ts";
-import { type ServerRequest, decodeRequest, encodeRequest } from "../../../core/agent/server/peer-requests.ts";
+import { decodeRequest, encodeRequest, type ServerRequest } from "../../../core/agent/server/peer-requests.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { entryCommand, entryNoop, entryPiece } from "../../../core/raft/messages.ts";
-import { Assembler, commandBytesMax, splitIntoPieces, pieceBytesMax, unsplitBytesMax } from "../../../core/raft/pieces.ts";
+import { Assembler, commandBytesMax, pieceBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../core/raft/pieces.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { openSingle } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -5,7 +5,7 @@
  */
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
-import { entryCommand, raftTiming, type RaftMessage, type SnapshotPoint } from "../../../core/raft/messages.ts";
+import { entryCommand, type RaftMessage, raftTiming, type SnapshotPoint } from "../../../core/raft/messages.ts";
 import { RaftMachine, type RestoredRaftState } from "../../../core/raft/raft.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";

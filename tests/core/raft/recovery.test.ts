@@ -2,13 +2,14 @@
  * Recovery after the loss of a majority, in whole groups with random deliveries, crashes and
  * elections. The survivors agree on a log that one of them held, and on the members of the group.
  */
-import { fc } from "../../support/property.ts";
+
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { type StoredState, type RecoveryRecord, recoveryTerm } from "../../../core/raft/recovery.ts";
+import { type RecoveryRecord, recoveryTerm, type StoredState } from "../../../core/raft/recovery.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 
 const timing = { heartbeat: 100, election: 100, lease: 50 };

@@ -24,6 +24,7 @@
  *   log a | state [a] | contact a  when a last heard from a leader
  */
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
+import type { TakenWrite } from "../../../core/raft/disk.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import {
   type Configuration,
@@ -40,7 +41,6 @@ import {
 import { Assembler, splitIntoPieces } from "../../../core/raft/pieces.ts";
 import { RaftMachine, type RestoredRaftState } from "../../../core/raft/raft.ts";
 import { type RecoveryRecord, recoveryTerm } from "../../../core/raft/recovery.ts";
-import type { TakenWrite } from "../../../core/raft/disk.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { trapAmbient } from "../../support/harness.ts";
 import type { Command } from "../../support/script.ts";

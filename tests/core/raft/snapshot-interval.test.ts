@@ -1,4 +1,4 @@
-import { defaultLimits, entryCommand, raftTiming, type RaftLimits } from "../../../core/raft/messages.ts";
+import { defaultLimits, entryCommand, type RaftLimits, raftTiming } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

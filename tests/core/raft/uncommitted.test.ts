@@ -2,8 +2,9 @@
  * How much a leader accepts before it is committed. Its own proposals count; the entries that it
  * had when it was elected do not.
  */
-import { entryCommand, entryConfiguration, type RaftEvent, raftTiming } from "../../../core/raft/messages.ts";
+
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
+import { entryCommand, entryConfiguration, type RaftEvent, raftTiming } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";

@@ -1,8 +1,8 @@
-import { fc } from "../../support/property.ts";
+import { encode } from "../../../core/codec/cbor.ts";
 import type { RaftMessage } from "../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
-import { encode } from "../../../core/codec/cbor.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 const index = fc.maxSafeInteger().map(Math.abs);
 const bytes = fc.uint8Array({ maxLength: 50 });

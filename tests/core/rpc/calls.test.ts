@@ -1,6 +1,6 @@
-import { fc } from "../../support/property.ts";
 import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import type { ByteStream } from "../../../core/ports/streams.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { encodeRequest, encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
@@ -10,12 +10,12 @@ import { YamuxSession } from "../../../core/rpc/yamux.ts";
 import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import type { ByteStream } from "../../../core/ports/streams.ts";
 import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { fc } from "../../support/property.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 const at = { host: "127.0.0.1", port: 8300 };

@@ -28,7 +28,7 @@ import type { Struct } from "../../../core/endpoints/wire/values.ts";
 import { parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
 import { type Shape, text } from "../../../core/schema/schema.ts";
-import { field, propertyNamesWhere, mapFields, type RecordShape, table, shapeVariant, omit } from "../../../core/schema/table.ts";
+import { field, mapFields, omit, propertyNamesWhere, type RecordShape, shapeVariant, table } from "../../../core/schema/table.ts";
 import { invalidProperty } from "../../../core/schema/validate.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { registrationBody } from "../../../plugins/cli/service-registration.ts";

@@ -1,7 +1,7 @@
 /** Calls between two members, over a network that loses, duplicates and delays their fragments. */
 import { webcrypto } from "node:crypto";
 import type { Crypto } from "../../../core/ports/mod.ts";
-import { type CallOutcome, MemberCalls, callBytesMax } from "../../../core/serf/calls.ts";
+import { type CallOutcome, callBytesMax, MemberCalls } from "../../../core/serf/calls.ts";
 import type { CallFragment } from "../../../core/serf/inputs.ts";
 import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -5,9 +5,9 @@
 import { MemoryFileStore } from "../../../adapters/shared/memory.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import type { Datagrams } from "../../../core/ports/datagrams.ts";
-import type { FileStore } from "../../../core/ports/storage.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { shuffle } from "../../../core/ports/random.ts";
+import type { FileStore } from "../../../core/ports/storage.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import type { KeyOperation } from "../../../core/serf/keys.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../../core/serf/pool.ts";
@@ -15,9 +15,9 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { fromBase64, toBase64 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
-import { repetitions } from "../../support/repetitions.ts";
 
 const key = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 const [old, fresh] = [key(1), key(2)];

@@ -3,9 +3,9 @@
  * repeated and joined. Decoders throw nothing but `Malformed`, the machine throws nothing at all,
  * and the memory that is kept is in proportion to the input.
  */
-import { fc } from "../../support/property.ts";
+
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { decode, Malformed, type Value, isMap } from "../../../core/codec/msgpack.ts";
+import { decode, isMap, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
@@ -17,6 +17,7 @@ import { readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { bytesOf, platformCrypto, vectors } from "../swim/support.ts";
 
 const options = { sealer: { crypto: platformCrypto, keyring: new Keyring() }, verifyIncoming: true, compress: true };

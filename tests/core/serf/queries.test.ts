@@ -1,9 +1,9 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { applyKeyRequest, encodeKeyRequest, encodeKeyResponse, summarizeKeyResponses } from "../../../core/serf/keys.ts";
-import { createPool, type Pool, type PoolEvent } from "../../../core/serf/pool.ts";
-import { type Query, responseFlags } from "../../../core/serf/messages.ts";
-import { passesFilters, QueryRing } from "../../../core/serf/query-ring.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
+import { applyKeyRequest, encodeKeyRequest, encodeKeyResponse, summarizeKeyResponses } from "../../../core/serf/keys.ts";
+import { type Query, responseFlags } from "../../../core/serf/messages.ts";
+import { createPool, type Pool, type PoolEvent } from "../../../core/serf/pool.ts";
+import { passesFilters, QueryRing } from "../../../core/serf/query-ring.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
 import { decodeSerf, encodeSerf } from "../../../core/serf/wire.ts";
 import { lanDefaults } from "../../../core/swim/config.ts";

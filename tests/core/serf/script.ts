@@ -21,12 +21,12 @@
  */
 import type { Address } from "../../../core/ports/net.ts";
 import { randomBelow } from "../../../core/ports/random.ts";
-import { serfDefaults, consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
+import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import {
-  queryFlags,
   type QueryFilter,
   type QueryResponse,
+  queryFlags,
   responseFlags,
   type SerfMessage,
 } from "../../../core/serf/messages.ts";

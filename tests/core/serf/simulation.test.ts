@@ -1,5 +1,5 @@
-import { randomBelow } from "../../../core/ports/random.ts";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { randomBelow } from "../../../core/ports/random.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { calm, type Faults, type Host, PoolSimulation } from "./simulation.ts";

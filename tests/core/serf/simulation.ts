@@ -4,12 +4,12 @@
  * invariants are checked after each step.
  */
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
-import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { parseSocketIp } from "../../../core/go/ip.ts";
+import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
 import type { SerfEvent, SerfInput } from "../../../core/serf/inputs.ts";
 import { SerfMachine } from "../../../core/serf/serf.ts";
-import { parseSocketIp } from "../../../core/go/ip.ts";
+import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";

@@ -2,7 +2,7 @@
  * The file of a pool's snapshot. Lines are added to it, it is rewritten when it gets too long,
  * and it is read back whatever a crash has left of it.
  */
-import { fc } from "../../support/property.ts";
+
 import type { Address } from "../../../core/ports/net.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import { emptySnapshot, parseSnapshot, renderChange, renderSnapshot, type SnapshotContent } from "../../../core/serf/snapshot.ts";
@@ -10,6 +10,7 @@ import { loadSnapshot, SnapshotFile } from "../../../core/serf/snapshot-file.ts"
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 
 const name = "serf/local.snapshot";

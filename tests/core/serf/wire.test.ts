@@ -1,4 +1,3 @@
-import { fc } from "../../support/property.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import {
@@ -16,6 +15,7 @@ import { openPacket } from "../../../core/swim/packets.ts";
 import { readStream } from "../../../core/swim/streams.ts";
 import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { bytesOf, keysOf, platformCrypto, type Vector, vectors } from "../swim/support.ts";
 
 const optionsFor = (vector: Vector) => ({

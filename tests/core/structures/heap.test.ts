@@ -1,6 +1,6 @@
-import { fc } from "../../support/property.ts";
 import { Heap } from "../../../core/structures/heap.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 interface Item {
   readonly due: number;

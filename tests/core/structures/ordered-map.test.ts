@@ -1,7 +1,7 @@
-import { fc } from "../../support/property.ts";
 import { OrderedMap } from "../../../core/structures/ordered-map.ts";
 import { compareAsUtf8, compareBytes, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 /** Keys that share prefixes, and sometimes contain characters on both sides of the surrogates. */
 const anyKey = fc.string({ unit: fc.constantFrom("a", "b", "/", "é", "\uff5e", "😀"), maxLength: 5 });

@@ -1,6 +1,6 @@
-import { fc } from "../../support/property.ts";
 import { PackedRows } from "../../../core/structures/packed-rows.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 /** Bytes that show to which row they belong. */
 function filled(length: number, seed: number): Uint8Array {

@@ -4,16 +4,16 @@
  * test contains the number of recordings of each kind, so that none can be skipped unnoticed.
  */
 import { Fields } from "../../../core/codec/fields.ts";
-import { decode, decodeFirst, encode, type Encodable, type Value, type ValueMap, isMap } from "../../../core/codec/msgpack.ts";
+import { decode, decodeFirst, type Encodable, encode, isMap, type Value, type ValueMap } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { decodeSerf, decodeState, decodeTags, encodeSerf, encodeState, encodeTags } from "../../../core/serf/wire.ts";
-import { open as unseal, type EncryptionContext } from "../../../core/swim/encryption.ts";
+import { type EncryptionContext, open as unseal } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
+import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage, messageType } from "../../../core/swim/wire.ts";
-import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";

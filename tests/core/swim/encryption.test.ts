@@ -2,8 +2,8 @@
  * An encrypted message is untrusted until it decrypts. It may be hostile even then, because keys
  * get lost.
  */
-import { fc } from "../../support/property.ts";
-import { ByteBudget, BudgetedByteSource } from "../../../core/codec/byte-budget.ts";
+
+import { BudgetedByteSource, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { encryptionOverhead, open, seal } from "../../../core/swim/encryption.ts";
@@ -11,9 +11,10 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { compressPayload, openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { type Bytes, concat, emptyBytes, toHex } from "../../../core/types/bytes.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { bytesOf, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 
 const key = new Uint8Array(32).fill(7);

@@ -2,13 +2,13 @@ import { createClock } from "../../../adapters/node-api/clock.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import type { Packet } from "../../../core/ports/datagrams.ts";
-import { SharedTurns } from "../../../core/time/turns.ts";
 import { type DriverPorts, GossipDriver } from "../../../core/swim/driver.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { compressPayload } from "../../../core/swim/packets.ts";
 import { readStream } from "../../../core/swim/streams.ts";
 import type { GossipMachine, SwimInput } from "../../../core/swim/swim.ts";
 import { messageType } from "../../../core/swim/wire.ts";
+import { SharedTurns } from "../../../core/time/turns.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { platformCrypto } from "./support.ts";
 

@@ -1,4 +1,3 @@
-import { fc } from "../../support/property.ts";
 import { GossipQueue } from "../../../core/swim/gossip-queue.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { MemberTable } from "../../../core/swim/members.ts";
@@ -7,6 +6,7 @@ import { SharedMemberStates } from "../../../core/swim/roster.ts";
 import { Suspicion, suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
 const lan = { suspicionMult: 4, suspicionMaxMult: 6, probeInterval: 1000 };

@@ -2,13 +2,14 @@
  * The memory of a large pool: states by name, numbers that are used again, and states that tables
  * share.
  */
-import { fc } from "../../support/property.ts";
+
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { type MemberState, MemberTable } from "../../../core/swim/members.ts";
+import { RosterTable, SharedMemberStates } from "../../../core/swim/roster.ts";
 import { calmLinks } from "../../simulator/gossip/network.ts";
 import { GossipWorld } from "../../simulator/gossip/world.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { MemberTable, type MemberState } from "../../../core/swim/members.ts";
-import { SharedMemberStates, RosterTable } from "../../../core/swim/roster.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 interface Held {
   readonly name: string;

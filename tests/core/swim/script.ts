@@ -27,11 +27,12 @@
  * Members without `ip` have the addresses 10.0.0.2, 10.0.0.3, … in the order in which they are
  * named. Nothing is random.
  */
+
+import { formatIp } from "../../../core/go/ip.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
 import type { SuspicionCause } from "../../../core/swim/evidence.ts";
-import { formatIp } from "../../../core/go/ip.ts";
-import type { PushNodeState, MemberCondition, SwimMessage } from "../../../core/swim/messages.ts";
+import type { MemberCondition, PushNodeState, SwimMessage } from "../../../core/swim/messages.ts";
 import { type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";

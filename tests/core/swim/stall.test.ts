@@ -2,9 +2,10 @@
  * A process that was paused does not blame others for its own silence. The scripts are in
  * tests/cases/swim/stall*.txt.
  */
+
+import { lanDefaults } from "../../../core/swim/config.ts";
 import { EvidenceLog } from "../../../core/swim/evidence.ts";
 import { detectStall } from "../../../core/swim/stall.ts";
-import { lanDefaults } from "../../../core/swim/config.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const config = lanDefaults;

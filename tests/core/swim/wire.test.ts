@@ -1,6 +1,5 @@
-import { fc } from "../../support/property.ts";
-import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
+import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
@@ -8,6 +7,7 @@ import { encodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 
 const open = new Keyring();

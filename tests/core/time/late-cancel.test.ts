@@ -1,6 +1,7 @@
 /** Requests that wait for a leader or a server end shortly after their client has left. */
-import { DelayedCancel, halfCloseGrace } from "../../../core/time/delayed-cancel.ts";
+
 import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { DelayedCancel, halfCloseGrace } from "../../../core/time/delayed-cancel.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,7 +1,7 @@
 /** The slots and the time that callers get before they have proved anything. */
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
-import { capSlotsByDescriptors, UnauthenticatedSlots, TimeBudget } from "../../../core/time/unauthenticated.ts";
+import { capSlotsByDescriptors, TimeBudget, UnauthenticatedSlots } from "../../../core/time/unauthenticated.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

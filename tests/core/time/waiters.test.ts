@@ -1,6 +1,6 @@
 /** Each wait ends exactly once, for whichever reason comes first, and leaves nothing behind. */
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type WaitOptions, type Waiter, Waiters } from "../../../core/time/waiters.ts";
+import { type Waiter, Waiters, type WaitOptions } from "../../../core/time/waiters.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

@@ -1,6 +1,6 @@
-import { fc } from "../../support/property.ts";
 import { compareBytes, fromBase64, fromHex, toBase64, toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 describe("bytes", () => {
   it("toBase64 matches Buffer's encoding and round-trips through fromBase64", () => {

@@ -5,10 +5,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/types/errors.ts";
 import { noAgentAdvice } from "../../../plugins/cli/api/api.ts";
-import { waitLimit } from "../../support/wait-limit.ts";
 import { type RunningAgent, run } from "../../support/program.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 import type { Act, Step } from "./steps.ts";
-import { type Reply, exchange, parseReply, request } from "./wire.ts";
+import { exchange, parseReply, type Reply, request } from "./wire.ts";
 
 /** Least time between sending a request and the next step, in milliseconds. */
 const leadMin = 20;

@@ -7,11 +7,11 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
+import { hasOwnNetwork } from "../../support/own-network.ts";
 import { serviceNetwork } from "../control-plane.ts";
 import type { Informer } from "./informer.ts";
 import { policyRules } from "./network-policies.ts";
 import type { Pod, Resources } from "./objects.ts";
-import { hasOwnNetwork } from "../../support/own-network.ts";
 
 export const gatewayAddress = "10.0.0.1";
 export const dnsAddress = "10.96.0.10";

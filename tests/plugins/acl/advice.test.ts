@@ -1,7 +1,7 @@
 import type { Permission } from "../../../core/acl/authorizer.ts";
-import { AclExplainer } from "../../../plugins/acl/explain.ts";
 import { DenialLog, denialsPerTokenMax } from "../../../core/acl/denials.ts";
 import { finish } from "../../../core/types/steps.ts";
+import { AclExplainer } from "../../../plugins/acl/explain.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";
 import { permissions, policyTexts } from "../../support/acl-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,8 +1,8 @@
-import { listLegacyTokens } from "../../../plugins/acl/admin/legacy.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
+import { listLegacyTokens } from "../../../plugins/acl/admin/legacy.ts";
+import { Fixture } from "../../core/agent/acl/fixture.ts";
 import { putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { Fixture } from "../../core/agent/acl/fixture.ts";
 
 describe("the list of legacy tokens", () => {
   it("listLegacyTokens finds a legacy ACL token among 2,000 tokens without reading them all at once", async () => {

@@ -1,9 +1,9 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { anonymousToken } from "../../../core/acl/acl.ts";
-import { AclReplicator, type AclReplicatorOptions } from "../../../plugins/acl/leader/replication.ts";
-import { type AclCommand, type AclRecordQueryKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import { type AclCommand, type AclRecordQueryKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
+import { AclReplicator, type AclReplicatorOptions } from "../../../plugins/acl/leader/replication.ts";
 import { linksTo, putPolicy, putRole, putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

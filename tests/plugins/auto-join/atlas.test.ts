@@ -1,4 +1,5 @@
 import { createRuntime } from "../../../adapters/node/runtime.ts";
+import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
@@ -8,12 +9,11 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
 import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/extension.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
-import { createHttpClient } from "../../../adapters/shared/http-client.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 const runtime = createRuntime({ logSink: () => {} });
 const entryAt = (endpoint: string, token = "s3cret"): string =>

@@ -1,8 +1,8 @@
 /** An agent's joins with providers that behave and misbehave, in virtual time. */
 import { ConfiguredJoins } from "../../../core/agent/members/retry-join.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import type { DiscoveryProvider } from "../../../core/plugin/discovery.ts";
+import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
 import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";

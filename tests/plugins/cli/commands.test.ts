@@ -11,11 +11,11 @@
  *     exit 1                      the exit code; 0 if this line is missing
  */
 import { readdirSync, readFileSync } from "node:fs";
-import { compression } from "../../../adapters/shared/compression.ts";
 import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import type { HttpClientRequest } from "../../../core/ports/http.ts";
+import { compression } from "../../../adapters/shared/compression.ts";
 import type { Crypto } from "../../../core/ports/crypto.ts";
+import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { text } from "../../../core/types/bytes.ts";

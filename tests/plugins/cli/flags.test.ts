@@ -1,6 +1,6 @@
-import { anyCharacter, fc } from "../../support/property.ts";
 import { type Flags, parseFlags } from "../../../plugins/cli/flags.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 
 const flags = {
   on: { kind: "bool", initial: false, help: "" },

@@ -2,10 +2,11 @@
  * Runs `consul lock` in virtual time against the HTTP API and a real catalog. The test decides when
  * its child processes end.
  */
+
+import type { HttpClient } from "../../../core/ports/http.ts";
+import type { ProcessExit, ProcessRunner, StreamingCommand } from "../../../core/ports/process-runner.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import type { ProcessExit, StreamingCommand, ProcessRunner } from "../../../core/ports/process-runner.ts";
-import type { HttpClient } from "../../../core/ports/http.ts";
 import { CommandError } from "../../../plugins/cli/command.ts";
 import { command } from "../../../plugins/cli/commands/lock.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";

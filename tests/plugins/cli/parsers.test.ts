@@ -1,16 +1,17 @@
 /** Property tests for everything that the command line parses and prints. */
-import { anyCharacter, fc } from "../../support/property.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import { entries } from "../../../plugins/cli/command-table.ts";
-import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
-import type { CliContext } from "../../../plugins/cli/context.ts";
-import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import type { ExactJson } from "../../../core/types/json.ts";
+
 import { parseExactJson } from "../../../core/go/json.ts";
-import { formatRecord, formatTable } from "../../../plugins/cli/table.ts";
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { encodeQuery, escapeHost, escapePath } from "../../../core/go/url.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
+import { entries } from "../../../plugins/cli/command-table.ts";
+import type { CliContext } from "../../../plugins/cli/context.ts";
+import { formatRecord, formatTable } from "../../../plugins/cli/table.ts";
 import { FakeHost, ScriptedHttpClient } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 
 describe("parseExactJson", () => {
   it("parseExactJson returns integers beyond 2^53, and only those, as exact bigints", () => {

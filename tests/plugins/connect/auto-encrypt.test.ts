@@ -4,16 +4,16 @@ import "reflect-metadata/lite";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
 import { Fields } from "../../../core/codec/fields.ts";
-import { autoEncryptSignCall, signIntermediateCall } from "../../../plugins/connect/ca/rpc.ts";
 import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { autoEncryptSignCall, signIntermediateCall } from "../../../plugins/connect/ca/rpc.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 import { temporaryFolder } from "../../support/system.ts";
+import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 
 const library = await import("@peculiar/x509");
 const headers = { "X-Consul-Token": managementSecret };

@@ -1,18 +1,18 @@
 /** The lifetime of roots and intermediates, in virtual time and with real certificates. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
-import { Ca } from "../../../plugins/connect/ca/ca.ts";
-import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
-import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
-import { CaLeaderRoutine } from "../../../plugins/connect/ca/leader.ts";
-import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { Ca } from "../../../plugins/connect/ca/ca.ts";
+import { CaLeaderRoutine } from "../../../plugins/connect/ca/leader.ts";
+import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
+import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
+import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 
 const hour = 3_600_000;
 const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };

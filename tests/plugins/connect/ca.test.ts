@@ -4,9 +4,9 @@ import { certificates } from "../../../adapters/shared/certificates.ts";
 import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
 import { autoEncryptConfigs } from "../../support/auto-encrypt.ts";
+import { connectOf } from "../../support/connect.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { connectOf } from "../../support/connect.ts";
 
 type Agent = Awaited<ReturnType<typeof createAgent>>;
 

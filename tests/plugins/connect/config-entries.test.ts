@@ -1,17 +1,17 @@
 import { after, before } from "node:test";
 import type { ClusterHandle, ClusterMember } from "../../../adapters/compose/cluster/cluster.ts";
-import { configEntryLeaderRoutine } from "../../../plugins/connect/config-entries.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import { entryKinds } from "../../../core/connect/entry-schema.ts";
+import { configEntryLeaderRoutine } from "../../../plugins/connect/config-entries.ts";
+import { Fixture } from "../../core/agent/acl/fixture.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { putDefaults } from "../../support/routing-records.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { Fixture } from "../../core/agent/acl/fixture.ts";
 
 describe("config entries at a client agent", () => {
   let cluster: ClusterHandle;

@@ -2,15 +2,15 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
 import { certificates } from "../../../adapters/shared/certificates.ts";
-import { LeafRenewer } from "../../../plugins/connect/leaf-holder.ts";
-import { LeafCertificates } from "../../../plugins/connect/leaf-certificates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { LeafCertificates } from "../../../plugins/connect/leaf-certificates.ts";
+import { LeafRenewer } from "../../../plugins/connect/leaf-holder.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import { connectOf } from "../../support/connect.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { silent } from "../../support/raft-driver.ts";
-import { connectOf } from "../../support/connect.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const hour = 3_600_000;
 

@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../../support/harness.ts";
-import { bench, runBlock } from "./script.ts";
 import { root } from "../../support/system.ts";
+import { bench, runBlock } from "./script.ts";
 
 const folder = join(root, "tests/cases/dns");
 

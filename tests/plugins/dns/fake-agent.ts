@@ -2,15 +2,16 @@
  * An agent whose catalog consists of three lists. It implements as much of the store's interface as
  * DNS needs, in the simplest way.
  */
-import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
-import type { CheckServiceNode, CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
-import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
-import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
+
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { CachedResult, ReadMeta, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/model/queries.ts";
+import type { CheckRecord, CheckServiceNode, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
+import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
+import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
-import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 
 const dnsDefaults: DnsConfig = {
   allowStale: true,

@@ -2,7 +2,7 @@
  * Datagrams and streams in memory. They record everything that is sent, and the test provides the
  * answers.
  */
-import type { Address, ByteStream, Datagrams, DatagramSocket, Packet, Streams } from "../../../core/ports/mod.ts";
+import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, Streams } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 

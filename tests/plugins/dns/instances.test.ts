@@ -1,3 +1,4 @@
+import { markMemoizable } from "../../../core/catalog/model/memoize-by-row.ts";
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { buildAnswerPools, ServiceRecords } from "../../../plugins/dns/instances.ts";
@@ -6,7 +7,6 @@ import { settingsOf } from "../../../plugins/dns/settings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench } from "./script.ts";
-import { markMemoizable } from "../../../core/catalog/model/memoize-by-row.ts";
 
 const { config } = bench().agent.agent;
 const view = { datacenter: "dc1", ttl: 0, settings: settingsOf(config) };

@@ -1,9 +1,10 @@
 /** Behaviour that scripts cannot test: randomness, waiting, failures and reloads. */
+
+import dnsPacket from "dns-packet";
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { MaxAgeCache } from "../../../core/agent/cache/fetched.ts";
 import type { ExecuteRequest } from "../../../core/api/prepared-queries.ts";
-import dnsPacket from "dns-packet";
 import { AgentError } from "../../../core/types/errors.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";

@@ -2,12 +2,13 @@
  * How DNS answers malformed packets. The expected answers are those of Consul 1.8.7 to the same
  * bytes.
  */
-import { fc } from "../../support/property.ts";
+
 import dnsPacket from "dns-packet";
 import { concat, fromHex, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { serviceRecord, nodeRecord } from "./fake-agent.ts";
+import { fc } from "../../support/property.ts";
+import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench, benchWith, encodeQuery, printReply, shortAnswer } from "./script.ts";
 
 const plain = toHex(encodeQuery("node-a.node.consul", "A"));

@@ -14,18 +14,19 @@
  * A word with spaces is written in double quotes. There is no randomness: instances come in the
  * order in which they were registered.
  */
-import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+
 import dnsPacket from "dns-packet";
+import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
-import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";
+import { parseUnmappedIp } from "../../../core/go/ip.ts";
+import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
+import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";
 import { addressRecord, recordType } from "../../../plugins/dns/records.ts";
 import type { Recursors } from "../../../plugins/dns/recursors.ts";
 import { DnsServer } from "../../../plugins/dns/server.ts";
-import { parseUnmappedIp } from "../../../core/go/ip.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
 import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
 import { checkRecord, fakeAgent, nodeRecord, serviceRecord } from "./fake-agent.ts";
 

@@ -7,7 +7,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { readRows, type Send, sendWith, Subject, tableConfig } from "../../support/permission-table.ts";
+import { readRows, type Send, Subject, sendWith, tableConfig } from "../../support/permission-table.ts";
 import { settle } from "../../support/virtual-clock.ts";
 
 /** Calls the handler as a listener does. `fetch` would cost more than the agent's own work. */

@@ -3,36 +3,37 @@
  * Function calls replace Raft and gossip. Its state is that of the Consul agent from which
  * tests/cases/http was recorded.
  */
-import { disabledAclApi } from "../../../core/api/acl.ts";
-import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+
 import { compression } from "../../../adapters/node-api/compression.ts";
+import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
-import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
-import { SnapshotRouter } from "../../../core/archive/remote.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
+import { disabledAclApi } from "../../../core/api/acl.ts";
+import type { AgentApi } from "../../../core/api/agent.ts";
 import { iterateChanges } from "../../../core/api/changes.ts";
+import type { Member } from "../../../core/api/cluster.ts";
+import type { BlockingOptions, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
+import { Archiver, LocalSnapshotApi } from "../../../core/archive/archive.ts";
+import { SnapshotRouter } from "../../../core/archive/remote.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
-import type { QueryResults, QueryKind, QueryOf } from "../../../core/catalog/model/queries.ts";
+import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/model/queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import type { AgentApi } from "../../../core/api/agent.ts";
-import type { BlockingOptions, ReadOptions, SharedRead, StoreApi } from "../../../core/api/store.ts";
-import type { Member } from "../../../core/api/cluster.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
-import type { LogMonitor, Logger, LogLevel, Metrics } from "../../../core/ports/telemetry.ts";
+import type { Logger, LogLevel, LogMonitor, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
-import type { HttpApp } from "../../../plugins/http/app.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
-import { createApp } from "../../../plugins/http/plugin.ts";
+import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";
+import type { HttpApp } from "../../../plugins/http/app.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
+import { createApp } from "../../../plugins/http/plugin.ts";
 import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
-import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";
 
 const nodeId = "703d2115-9d36-b5c7-5f45-d8fb9b80a18c";
 

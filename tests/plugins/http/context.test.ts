@@ -1,13 +1,13 @@
 /** The moment at which a target is remembered. */
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
-import { type ApiContext, serveShared, type ServeSharedOptions } from "../../../plugins/http/context.ts";
 import type { DirectRequest } from "../../../core/ports/http.ts";
-import { ParsedRequest } from "../../../plugins/http/request.ts";
+import { emptyBytes } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { type ApiContext, type ServeSharedOptions, serveShared } from "../../../plugins/http/context.ts";
 import { createUrlToQueryCache } from "../../../plugins/http/hot-reads.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
 import { parseQueryString, type QueryValues } from "../../../plugins/http/query-string.ts";
+import { ParsedRequest } from "../../../plugins/http/request.ts";
 import { buildRenderedReply } from "../../../plugins/http/shared.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -2,8 +2,9 @@
  * Blocking requests for events, in virtual time. tests/cases/http/event.txt has the replies
  * themselves.
  */
-import { settle } from "../../support/virtual-clock.ts";
+
 import { assert, describe, it } from "../../support/harness.ts";
+import { settle } from "../../support/virtual-clock.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
 
 const from = { host: "127.0.0.1", port: 40_000 };

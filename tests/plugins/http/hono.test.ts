@@ -4,15 +4,15 @@ import { connect } from "node:net";
 import { after, before } from "node:test";
 import { Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
+import { compress } from "hono/compress";
+import { cors } from "hono/cors";
+import { streamText } from "hono/streaming";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { Plugin } from "../../../core/plugin/mod.ts";
 import { honoRoute, httpMiddleware, httpRoutes } from "../../../plugins/http/extension.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { compress } from "hono/compress";
-import { cors } from "hono/cors";
-import { streamText } from "hono/streaming";
 
 const bodies: string[] = [];
 let onStreamEnded = (): void => {};

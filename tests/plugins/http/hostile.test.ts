@@ -2,15 +2,16 @@
  * Random requests must get an answer. They must not crash the agent, or cause a 5xx that is the
  * agent's own fault.
  */
-import { anyCharacter, fc } from "../../support/property.ts";
+
 import { parseJson } from "../../../core/go/json.ts";
-import { text } from "../../../core/types/bytes.ts";
 import { indentJson, jsonString } from "../../../core/go/json-write.ts";
+import { text } from "../../../core/types/bytes.ts";
 import { parseQueryString } from "../../../plugins/http/query-string.ts";
 import { parseTarget } from "../../../plugins/http/target.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { anyCharacter, fc } from "../../support/property.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
-import { send, sendDirectly, directRequest } from "./support.ts";
+import { directRequest, send, sendDirectly } from "./support.ts";
 
 const piece = fc.constantFrom(
   "/v1",

@@ -1,5 +1,5 @@
-import { logFinished, redactUrlTokens } from "../../../plugins/http/log.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
+import { logFinished, redactUrlTokens } from "../../../plugins/http/log.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the HTTP request log", () => {

@@ -1,13 +1,14 @@
 /** A list must have the same bytes if it is written piece by piece. */
-import { concat, text } from "../../../core/types/bytes.ts";
+
 import {
   indentJson,
   jsonArray,
-  jsonObjectPieces,
   jsonArrayPieces,
-  jsonString,
   jsonListFieldParts,
+  jsonObjectPieces,
+  jsonString,
 } from "../../../core/go/json-write.ts";
+import { concat, text } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

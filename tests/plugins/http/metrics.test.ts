@@ -1,9 +1,9 @@
 import { noMetrics, type ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import type { ApiContext } from "../../../plugins/http/context.ts";
+import { RouteMetrics, routeMetricName } from "../../../plugins/http/request-metrics.ts";
 import { metricsJson, streamMetrics } from "../../../plugins/http/routes/metrics.ts";
 import { prometheusText } from "../../../plugins/http/routes/prometheus.ts";
-import { RouteMetrics, routeMetricName } from "../../../plugins/http/request-metrics.ts";
 import { CountedMetrics } from "../../support/counted.ts";
-import type { ApiContext } from "../../../plugins/http/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

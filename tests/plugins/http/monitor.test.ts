@@ -1,6 +1,7 @@
 /** Tests /v1/agent/monitor with a log that never waits, and with slow clients. */
-import { settle } from "../../support/virtual-clock.ts";
+
 import { assert, describe, it } from "../../support/harness.ts";
+import { settle } from "../../support/virtual-clock.ts";
 import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
 import { sendDirectly } from "./support.ts";
 

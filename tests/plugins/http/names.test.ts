@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { knownOddNames, oddName } from "../../support/names.ts";
 import { fc } from "../../support/property.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
-import { send, sendDirectly, headerOf } from "./support.ts";
+import { headerOf, send, sendDirectly } from "./support.ts";
 
 const echo = (path: string): Route => ({ path, methods: [], handle: ({ rest }) => textReply(200, `${path} ${rest}`) });
 const runs = { numRuns: 15 + knownOddNames.length, examples: knownOddNames.map((name): [string] => [name]) };

@@ -7,9 +7,9 @@ import type { DirectRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { withoutChangesSince18 } from "../../support/since-1.8.ts";
-import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
-import { type Exchange, readExchanges, type Reply, Shown } from "./recorded.ts";
 import { root } from "../../support/system.ts";
+import { type AgentUnderTest, createAgentUnderTest } from "./agent-under-test.ts";
+import { type Exchange, type Reply, readExchanges, Shown } from "./recorded.ts";
 
 const folder = join(root, "tests/cases/http");
 

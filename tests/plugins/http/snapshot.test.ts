@@ -5,16 +5,16 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
+import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import type { CliContext } from "../../../plugins/cli/context.ts";
 import { verifySnapshot } from "../../../plugins/cli/commands/snapshot.ts";
+import type { CliContext } from "../../../plugins/cli/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
-import { send, sendDirectly, headerOf } from "./support.ts";
-import { compression } from "../../../adapters/node-api/compression.ts";
 import { root } from "../../support/system.ts";
+import { type AgentUnderTest, createAgentUnderTest, settle } from "./agent-under-test.ts";
+import { headerOf, send, sendDirectly } from "./support.ts";
 
 const target = "/v1/snapshot";
 /**

@@ -2,13 +2,14 @@
  * Tests what the recordings do not show: limits, filters, compression, blocking requests and
  * reloads.
  */
-import { consulVersion } from "../../../core/version.ts";
+
 import { cancelledResponse } from "../../../core/ports/http.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { consulVersion } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { createAgentUnderTest, settle } from "./agent-under-test.ts";
-import { send, sendDirectly, headerOf } from "./support.ts";
+import { headerOf, send, sendDirectly } from "./support.ts";
 
 const put = (target: string, body: string | Uint8Array = "x") => ({ method: "PUT", target, body });
 

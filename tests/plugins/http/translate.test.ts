@@ -1,8 +1,9 @@
 /**
  * Tests `translate_wan_addrs` over HTTP. Consul 1.8.7 gave the same answers for the same records.
  */
-import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
+
 import type { AgentApi } from "../../../core/api/agent.ts";
+import type { NodeRecord, ServiceInstance, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { ReadParameters } from "../../../plugins/http/query.ts";
 import { addressTranslationFor } from "../../../plugins/http/routes/translate.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { type Reply, Contract, readTour, servedDocument, tourConfig, tourFlaws } from "../../support/openapi.ts";
-import { readExchanges } from "../http/recorded.ts";
+import { Contract, type Reply, readTour, servedDocument, tourConfig, tourFlaws } from "../../support/openapi.ts";
 import { root } from "../../support/system.ts";
+import { readExchanges } from "../http/recorded.ts";
 
 const contract = new Contract(await servedDocument());
 const folder = join(root, "tests/cases/http");

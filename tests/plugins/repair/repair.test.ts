@@ -1,12 +1,12 @@
 /** Repairs between embedded agents, through HTTP and through the handle of `createAgent`. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import type { RepairApi } from "../../../core/api/repair.ts";
+import { repairApi } from "../../../core/plugin/plugin.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitFor } from "../../support/wait-limit.ts";
-import type { RepairApi } from "../../../core/api/repair.ts";
-import { repairApi } from "../../../core/plugin/plugin.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const agents: AgentHandle[] = [];

@@ -1,8 +1,8 @@
-import { StatsdSink } from "../../../plugins/telemetry/statsd.ts";
-import { StatsiteSink } from "../../../plugins/telemetry/statsite.ts";
 import type { ByteStream, Datagrams } from "../../../core/ports/mod.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { StatsdSink } from "../../../plugins/telemetry/statsd.ts";
+import { StatsiteSink } from "../../../plugins/telemetry/statsite.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

@@ -1,10 +1,10 @@
 /** The web UI's reasoning about health, without a browser. */
 import { utf8 } from "../../../core/types/bytes.ts";
-import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { finish } from "../../../core/types/steps.ts";
+import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { buildCatalog, type Check, compareVersions, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
-import { matcher, closestMatch } from "../../../plugins/ui/page/catalog/search.ts";
-import { type Change, mergeTimeRanges, failureSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { closestMatch, matcher } from "../../../plugins/ui/page/catalog/search.ts";
+import { type Change, failureSpansOf, mergeTimeRanges } from "../../../plugins/ui/page/catalog/spans.ts";
 import { problemsOf } from "../../../plugins/ui/page/overview/problems.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -3,9 +3,9 @@ import {
   applicableIntentions,
   conditionsOf,
   effectOf,
+  fallbackIntentionsOf,
   type Intention,
   parseConsulUiSlug,
-  fallbackIntentionsOf,
 } from "../../../plugins/ui/page/intentions/model.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

@@ -1,9 +1,9 @@
-import { parseExportJson, formatExportJson } from "../../../plugins/ui/page/kv/store/export-file.ts";
-import { batchesOf, neededWrites, casOperation } from "../../../plugins/ui/page/kv/store/operations.ts";
-import { urlSafePrefix, textToBase64, ancestorFolders, textOf } from "../../../plugins/ui/page/kv/store/pairs.ts";
+import { finish } from "../../../core/types/steps.ts";
+import { formatExportJson, parseExportJson } from "../../../plugins/ui/page/kv/store/export-file.ts";
+import { batchesOf, casOperation, neededWrites } from "../../../plugins/ui/page/kv/store/operations.ts";
+import { ancestorFolders, textOf, textToBase64, urlSafePrefix } from "../../../plugins/ui/page/kv/store/pairs.ts";
 import { searchRows, treeRows } from "../../../plugins/ui/page/kv/worker/rows.ts";
 import { parseValues } from "../../../plugins/ui/page/kv/worker/values.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

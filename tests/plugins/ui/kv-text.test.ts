@@ -2,7 +2,7 @@ import { marksOf } from "../../../plugins/ui/page/kv/text/diff.ts";
 import { merge, mergedText, sides } from "../../../plugins/ui/page/kv/text/merge.ts";
 import { firstSyntaxIssue } from "../../../plugins/ui/page/kv/text/mistakes.ts";
 import { summarizeDiff } from "../../../plugins/ui/page/kv/text/summary.ts";
-import { highlightLine, type Format, formatOf } from "../../../plugins/ui/page/kv/text/text.ts";
+import { type Format, formatOf, highlightLine } from "../../../plugins/ui/page/kv/text/text.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -2,10 +2,10 @@
 import {
   certificateExpiries,
   commitTime,
+  intervalStartTime,
   type Metrics,
   memoryUse,
   requestRates,
-  intervalStartTime,
 } from "../../../plugins/ui/rules/metrics.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

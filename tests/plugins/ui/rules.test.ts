@@ -1,19 +1,20 @@
 /** The rules for the health of checks, services and the cluster, as tables. */
+
 import {
+  type CheckState,
+  type CheckStatus,
+  checkState,
+  instanceState,
+  serviceState,
+} from "../../../core/catalog/health/health.ts";
+import {
+  type AutopilotServerHealth,
   clusterHealth,
   failedMembers,
   type Member,
   type Peer,
   peersFromStatus,
-  type AutopilotServerHealth,
 } from "../../../plugins/ui/rules/cluster.ts";
-import {
-  type CheckState,
-  checkState,
-  type CheckStatus,
-  instanceState,
-  serviceState,
-} from "../../../core/catalog/health/health.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the state of a check", () => {

@@ -1,6 +1,6 @@
 /** The web UI shows a sidecar proxy as a part of the instance that it serves. */
 import { finish } from "../../../core/types/steps.ts";
-import { isInDns, buildCatalog, type Check, type ServiceRecord } from "../../../plugins/ui/page/catalog/model.ts";
+import { buildCatalog, type Check, isInDns, type ServiceRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const plain = (Service: string, ID = Service): ServiceRecord => ({ ID, Service, Tags: null, Address: "", Meta: null });

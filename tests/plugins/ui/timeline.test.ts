@@ -1,6 +1,6 @@
 /** The web UI's reading of the change history, as tables. */
 import type { Check } from "../../../plugins/ui/page/catalog/model.ts";
-import { type Change, healthPeriodsOf, registrationSpansOf, failureSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
+import { type Change, failureSpansOf, healthPeriodsOf, registrationSpansOf } from "../../../plugins/ui/page/catalog/spans.ts";
 import { eventGroupsOf } from "../../../plugins/ui/page/events/event-groups.ts";
 import { fittingTimeWindow, type Lane, outcomeOf } from "../../../plugins/ui/page/overview/timeline.ts";
 import { assert, describe, it } from "../../support/harness.ts";

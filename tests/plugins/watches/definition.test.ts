@@ -1,11 +1,11 @@
-import { fc } from "../../support/property.ts";
-import { encodeQuery, escapePath } from "../../../core/go/url.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { encodeQuery, escapePath } from "../../../core/go/url.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { type WatchHandler, parseWatchDefinition } from "../../../plugins/watches/definition.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { parseWatchDefinition, type WatchHandler } from "../../../plugins/watches/definition.ts";
 import { readCases } from "../../core/config/cases.ts";
 import { configHost } from "../../core/config/host.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { fc } from "../../support/property.ts";
 
 function shown(handler: WatchHandler): string {
   if (handler.kind === "program") return `program ${handler.argv.join("|")}`;

@@ -1,5 +1,5 @@
-import type { AgentConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import { createHooks, type Hooks } from "../../../core/plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../../../core/plugin/host.ts";
 import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";

@@ -2,7 +2,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { WatchParameters } from "../../../plugins/watches/parameters.ts";
 import { watchQuery } from "../../../plugins/watches/query.ts";
-import { watchUpdates, type WatchResponse } from "../../../plugins/watches/watch.ts";
+import { type WatchResponse, watchUpdates } from "../../../plugins/watches/watch.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

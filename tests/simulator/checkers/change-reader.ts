@@ -4,8 +4,8 @@
  */
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import { type Change, type Cursor, parseStartPosition } from "../../../core/catalog/model/changes.ts";
-import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
+import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { deepEqual } from "../../../core/types/same.ts";
 import type { NaiveStore } from "./naive-store.ts";

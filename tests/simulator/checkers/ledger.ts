@@ -36,10 +36,11 @@
  *   changes arrive once and in order  at a reader that goes from server to server (change-reader.ts)
  *   history holds the latest versions  of each key, without a gap
  */
-import { decode } from "../../../core/codec/cbor.ts";
+
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord, LockDelay } from "../../../core/catalog/model/records.ts";
+import { decode } from "../../../core/codec/cbor.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage } from "../../../core/raft/messages.ts";

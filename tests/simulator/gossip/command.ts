@@ -3,11 +3,11 @@
  * broken invariant, 64 for wrong usage.
  */
 import { randomBelow } from "../../../core/ports/random.ts";
-import { type Layer, nameOf } from "./host.ts";
+import { Violation } from "../checkers/violation.ts";
 import { poolOf, withStallSensor } from "./experiments.ts";
+import { type Layer, nameOf } from "./host.ts";
 import { runGossipSeed } from "./swarm.ts";
 import { fullSize, render, smallSize, tables } from "./tables.ts";
-import { Violation } from "../checkers/violation.ts";
 
 const usage = `usage: simulate --gossip [--seed S] [--small]              the tables of docs/internals/gossip-simulation.md
        simulate --gossip --seeds N [--from SEED]           small pools under all faults, until one breaks a rule

@@ -5,7 +5,7 @@
  * Each experiment makes its own pools in virtual time. The same seed gives the same numbers on
  * every engine. The invariants are checked during each experiment.
  */
-import { randomBelow, type Random, shuffle } from "../../../core/ports/random.ts";
+import { type Random, randomBelow, shuffle } from "../../../core/ports/random.ts";
 import { distance } from "../../../core/serf/coordinates.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";

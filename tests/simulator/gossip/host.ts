@@ -1,7 +1,7 @@
 import type { Random } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";
-import { SerfMachine, type SharedMemberRosters } from "../../../core/serf/serf.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
+import { SerfMachine, type SharedMemberRosters } from "../../../core/serf/serf.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
 import type { PushNodeState } from "../../../core/swim/messages.ts";

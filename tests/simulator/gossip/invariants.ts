@@ -3,16 +3,16 @@
  * tests/simulations/gossip-mutants.ts plants an error that the rule must find.
  */
 import type { SerfInput } from "../../../core/serf/inputs.ts";
-import { suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
+import type { SwimConfig } from "../../../core/swim/config.ts";
 import { isDeadOrLeft, isSameMeta } from "../../../core/swim/members.ts";
 import { openPacket } from "../../../core/swim/packets.ts";
-import type { SwimConfig } from "../../../core/swim/config.ts";
+import { suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { check } from "../checkers/violation.ts";
 import type { GossipChecks } from "./checks.ts";
 import type { GossipHost, Observation } from "./host.ts";
 import { type GossipWorld, noSealer } from "./world.ts";
-import { check } from "../checkers/violation.ts";
 
 /** memberlist's limit of 1,400 bytes, and the checksum that it does not count. */
 const packetBytesMax = 1405;

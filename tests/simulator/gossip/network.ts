@@ -1,4 +1,4 @@
-import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The faults of a link. Rates are in packets per thousand. */

@@ -5,15 +5,16 @@
  *   1. safety    crashes, restarts, pauses, one-way cuts, leaves, user events, loss, duplicates, reordering; checks always
  *   2. liveness  the network heals; all tables agree within a bound, and an event reaches everyone once
  */
-import { randomBelow, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
+
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { type Random, randomBelow, randomBetween, shuffle } from "../../../core/ports/random.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { Invariants } from "./invariants.ts";
+import { check, Violation } from "../checkers/violation.ts";
 import type { GossipHost } from "./host.ts";
+import { Invariants } from "./invariants.ts";
 import { calmLinks } from "./network.ts";
 import { GossipWorld } from "./world.ts";
-import { check, Violation } from "../checkers/violation.ts";
 
 export interface GossipRun {
   readonly hash: string;

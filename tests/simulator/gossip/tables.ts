@@ -4,6 +4,7 @@
  */
 import type { Millis } from "../../../core/types/ids.ts";
 import {
+  broadcasting,
   failing,
   forming,
   joining,
@@ -11,7 +12,6 @@ import {
   parting,
   placing,
   plainSwim,
-  broadcasting,
   variants,
   wronging,
 } from "./experiments.ts";

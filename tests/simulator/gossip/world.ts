@@ -10,22 +10,23 @@
  * packets that wait in its socket, as many as a kernel keeps. An exchange over a stream takes a
  * round trip, and fails if either direction is cut.
  */
+
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";
+import type { SharedMemberRosters } from "../../../core/serf/serf.ts";
+import { encodeTags } from "../../../core/serf/wire.ts";
 import type { SwimConfig } from "../../../core/swim/config.ts";
 import type { EncryptionContext } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import type { PushNodeState } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import type { StreamPingOutcome } from "../../../core/swim/probe.ts";
-import type { SharedMemberRosters } from "../../../core/serf/serf.ts";
 import { SharedMemberStates } from "../../../core/swim/roster.ts";
 import type { StreamRequest } from "../../../core/swim/swim.ts";
-import { encodeTags } from "../../../core/serf/wire.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { EventQueue } from "../event-queue.ts";
 import { type GossipChecks, noChecks } from "./checks.ts";
 import {

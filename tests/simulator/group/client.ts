@@ -5,13 +5,13 @@
  */
 import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
-import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
+import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from "../checkers/history.ts";
 import type { Group } from "./group.ts";
 import type { Consistency, Request, Response } from "./requests.ts";
-import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from "../checkers/history.ts";
 import { happened } from "./trace.ts";
 
 /** A request without an answer is given up after this long: it may have happened. */

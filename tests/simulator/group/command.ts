@@ -10,9 +10,9 @@ import {
   profiles,
   type Recovery,
   recoveries,
-  simulate,
   type SimulateOptions,
   type Simulation,
+  simulate,
 } from "./simulate.ts";
 
 const usage = `usage: simulate [--seeds N] [--minutes M] [--from SEED] [--profile P] [--recovery R]     runs seeds until one fails, then reduces it

@@ -4,17 +4,18 @@
  * Checkers need to know which content the stores have confirmed as durable (`hardState`, `entries`,
  * `last`). So it is kept apart from the bytes, which a restart reads.
  */
+
+import type { Machine } from "../../../adapters/memory-network/machine.ts";
+import { saltBytes } from "../../../adapters/shared/wal.ts";
+import { ReplayedWalState } from "../../../adapters/shared/wal-batch.ts";
+import { WalLog } from "../../../adapters/shared/wal-log.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import type { HardState, LogEntry, RaftStore, SnapshotStore } from "../../../core/ports/storage.ts";
 import { AgentError, unreachable } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
-import { saltBytes } from "../../../adapters/shared/wal.ts";
-import { ReplayedWalState } from "../../../adapters/shared/wal-batch.ts";
-import { WalLog } from "../../../adapters/shared/wal-log.ts";
+import { check } from "../checkers/violation.ts";
 import { SimDisk } from "../disk.ts";
 import { sectorBytes } from "../files.ts";
-import type { Machine } from "../../../adapters/memory-network/machine.ts";
-import { check } from "../checkers/violation.ts";
 import type { Damage } from "./damage.ts";
 import type { Faults, Pace } from "./faults.ts";
 

@@ -5,7 +5,7 @@
  * in each run, because faults that are always on hide each other. The limits of the protocol are
  * drawn as well: an append of at most one entry reaches states that no loss of packets reaches.
  */
-import { randomBelow, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow } from "../../../core/ports/random.ts";
 import type { RaftLimits, RaftMessage, RaftTiming } from "../../../core/raft/messages.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 

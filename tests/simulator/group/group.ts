@@ -6,20 +6,21 @@
  * Each part has its own generator of random numbers. So an additional draw in one part does not
  * change the history of the others.
  */
-import { randomBelow, randomBetween, type Random, shuffle } from "../../../core/ports/random.ts";
-import { type Configuration, entryConfiguration, type MembershipChange, type RaftMessage } from "../../../core/raft/messages.ts";
+
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { type Random, randomBelow, randomBetween, shuffle } from "../../../core/ports/random.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
+import { type Configuration, entryConfiguration, type MembershipChange, type RaftMessage } from "../../../core/raft/messages.ts";
 import { majority } from "../../../core/raft/quorum.ts";
 import type { Millis, NodeId, Term } from "../../../core/types/ids.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type Damage, DamageMap, damages } from "./damage.ts";
-import { type Event, EventQueue } from "../event-queue.ts";
-import type { Faults, Pace } from "./faults.ts";
-import { describeConfiguration } from "./replica.ts";
-import { GroupServer } from "./server.ts";
-import type { Reply, Request } from "./requests.ts";
 import { Ledger } from "../checkers/ledger.ts";
+import { type Event, EventQueue } from "../event-queue.ts";
+import { type Damage, DamageMap, damages } from "./damage.ts";
+import type { Faults, Pace } from "./faults.ts";
 import { Links } from "./links.ts";
+import { describeConfiguration } from "./replica.ts";
+import type { Reply, Request } from "./requests.ts";
+import { GroupServer } from "./server.ts";
 import type { Moment, Surroundings } from "./surroundings.ts";
 import { happened, type Trace } from "./trace.ts";
 

@@ -1,5 +1,5 @@
 /** The links between the servers of a simulated group. They lose, delay and duplicate messages. */
-import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import type { RaftMessage } from "../../../core/raft/messages.ts";
 import type { Millis, NodeId } from "../../../core/types/ids.ts";
 import type { Faults, Pace } from "./faults.ts";

@@ -2,7 +2,7 @@
  * Makes a failing simulation smaller, so that a person can read it: fewer kinds of trouble,
  * clients, operations, servers.
  */
-import { type FaultFamily, faultFamilies, simulate, type SimulateOptions, type Simulation } from "./simulate.ts";
+import { type FaultFamily, faultFamilies, type SimulateOptions, type Simulation, simulate } from "./simulate.ts";
 
 export interface Reduced {
   readonly options: SimulateOptions;

@@ -14,32 +14,33 @@
  * while it is bundled (tests/simulations/mutants.ts), and the simulator must find each of them. On
  * the command line, scripts/simulate and scripts/replay run it.
  */
+
+import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { History } from "../checkers/history.ts";
+import { Violation } from "../checkers/violation.ts";
+import { takeTurns } from "../turns.ts";
 import { Client } from "./client.ts";
 import {
   drawFaults,
   type FaultFamily,
   type Faults,
   noFaults,
-  paceOf,
   type Profile,
+  paceOf,
   type Recovery,
   withoutFamily,
 } from "./faults.ts";
 import { Group } from "./group.ts";
 import type { GroupServer } from "./server.ts";
-import { History } from "../checkers/history.ts";
 import { isUnavailable, type SimulatedClient, simulatedClient } from "./simulated-client.ts";
-import { takeTurns } from "../turns.ts";
 import { Trace } from "./trace.ts";
-import { Violation } from "../checkers/violation.ts";
 import { DrawnWorkload, lockKeys, registerNode } from "./workload.ts";
 
-export type { FaultFamily, Profile, Recovery };
 export { faultFamilies, profiles, recoveries } from "./faults.ts";
+export type { FaultFamily, Profile, Recovery };
 
 export interface SimulateOptions {
   /** Everything that happens follows from it, and from the other options. */

@@ -2,7 +2,7 @@
 import type { Random } from "../../../core/ports/random.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type Client, effectOf, type Entry, entryOf, kvOp, type Outcome, type SessionOptions, sessionId } from "./client.ts";
+import { type Client, type Entry, effectOf, entryOf, kvOp, type Outcome, type SessionOptions, sessionId } from "./client.ts";
 import type { Group } from "./group.ts";
 import type { Consistency } from "./requests.ts";
 

@@ -1,8 +1,8 @@
 import type { RaftMessage } from "../../../core/raft/messages.ts";
 import type { Millis, NodeId, Term } from "../../../core/types/ids.ts";
+import type { Ledger } from "../checkers/ledger.ts";
 import type { Event } from "../event-queue.ts";
 import type { Faults } from "./faults.ts";
-import type { Ledger } from "../checkers/ledger.ts";
 import type { Trace } from "./trace.ts";
 
 /**

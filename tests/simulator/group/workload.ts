@@ -5,13 +5,13 @@
  * and keys are few, so that operations meet.
  */
 import type { RegisterCommand } from "../../../core/catalog/model/commands.ts";
-import { randomBelow, randomBetween, type Random } from "../../../core/ports/random.ts";
+import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type Client,
   clientNode,
-  effectOf,
   type Entry,
+  effectOf,
   entryOf,
   kvOp,
   type Outcome,

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { parse } from "jsonc-parser";
 import { assert } from "../../support/harness.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { consulPath, root, run, temporaryFolder } from "../../support/program.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { startWorkerd, workerFolder } from "../../support/workerd.ts";
 import { bundleForWeb } from "../web/bundle.ts";
 

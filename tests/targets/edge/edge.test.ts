@@ -3,8 +3,8 @@ import { gzipSync } from "node:zlib";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { Page } from "../../support/listings.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { request, root, run } from "../../support/program.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 
 const example = await bundleWorker();

@@ -1,8 +1,8 @@
 /** The web UI of a Durable Object, and a replica in a page, in Chromium. */
 import { after } from "node:test";
-import { closeBrowser, needsChromium, newProfile } from "../../ui/support/browser.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, it } from "../../support/harness.ts";
+import { closeBrowser, needsChromium, newProfile } from "../../ui/support/browser.ts";
 import { bundleForWeb } from "../web/bundle.ts";
 import { bundleWorker, deploy, token } from "./deployment.ts";
 

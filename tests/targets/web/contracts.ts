@@ -1,6 +1,6 @@
 /** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
 import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts";
-import { type OpenKeyValueStore, deletionsForKeys } from "../../../adapters/web/key-value-store.ts";
+import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import type { Capability } from "../../../core/ports/mod.ts";
 import { utf8 } from "../../../core/types/bytes.ts";

@@ -1,7 +1,7 @@
 import { assert, it } from "../../support/harness.ts";
 import { accessible, sees, visit } from "../support/browser.ts";
 import { button, press } from "../support/hands.ts";
-import { submitDialog, choose, downloaded, importFile } from "../support/keys.ts";
+import { choose, downloaded, importFile, submitDialog } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 
 export function folders(site: () => Site): void {

@@ -1,7 +1,7 @@
 import { assert, it } from "../../support/harness.ts";
 import { accessible, sees, timed, visit } from "../support/browser.ts";
-import { hostile } from "../support/hostile.ts";
 import { button } from "../support/hands.ts";
+import { hostile } from "../support/hostile.ts";
 import { edit } from "../support/keys.ts";
 import type { Site } from "../support/site.ts";
 

@@ -7,8 +7,8 @@ import { parseArgs } from "node:util";
 import { root } from "../../support/program.ts";
 import { newProfile, type Visitor, visit } from "../support/browser.ts";
 import { fillIntentions, fillMesh } from "../support/mesh.ts";
-import { fillKeys, fillLocks } from "../support/shop-keys.ts";
 import { loseWorker, makeHistory, openShop, spoil } from "../support/shop.ts";
+import { fillKeys, fillLocks } from "../support/shop-keys.ts";
 import { Site } from "../support/site.ts";
 import { type Scene, scenes } from "./scenes.ts";
 

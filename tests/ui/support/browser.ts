@@ -14,8 +14,8 @@ import { join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContext, chromium, type Locator, type Page } from "playwright-core";
 import { assert } from "../../support/harness.ts";
-import { waitLimit } from "../../support/wait-limit.ts";
 import { findProgram, missingProgram, root } from "../../support/program.ts";
+import { waitLimit } from "../../support/wait-limit.ts";
 
 /** The headless shell comes first, because a full browser builds a window for each profile. */
 const programs = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];

@@ -2,8 +2,8 @@
 import { join } from "node:path";
 import { Group, type GroupOptions, type Server, until } from "../../support/group.ts";
 import { assert } from "../../support/harness.ts";
-import { waitFor } from "../../support/wait-limit.ts";
 import { RunningAgent } from "../../support/program.ts";
+import { waitFor } from "../../support/wait-limit.ts";
 import { closeBrowser } from "./browser.ts";
 
 const common = 'datacenter = "fra1" ui = true disable_update_check = true';

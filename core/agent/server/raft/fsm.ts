@@ -9,7 +9,7 @@
  * Raft also saves and replaces the whole state through this object.
  */
 import type { Catalog } from "../../../catalog/catalog.ts";
-import { type Command, commandDepthMax, type CommandResult, type KvOp, type TxnOp } from "../../../catalog/model/commands.ts";
+import { type Command, type CommandResult, commandDepthMax, type KvOp, type TxnOp } from "../../../catalog/model/commands.ts";
 import { decodeZeroCopy, encodeToScratch } from "../../../codec/cbor.ts";
 import { goQuote } from "../../../go/text.ts";
 import { type Clock, runSoon } from "../../../ports/clock.ts";

@@ -13,12 +13,12 @@ import type { FileStore, Logger } from "../../../ports/mod.ts";
 import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
-  type StoredState,
-  isRecoverySuperseded,
   isEmptyState,
+  isRecoverySuperseded,
   lastConfiguration,
   type RecoveryRecord,
   recoveryTerm,
+  type StoredState,
 } from "../../../raft/recovery.ts";
 import { text, utf8 } from "../../../types/bytes.ts";
 import { AgentError, hasErrorCode, messageOf } from "../../../types/errors.ts";

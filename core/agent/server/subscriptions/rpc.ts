@@ -1,13 +1,13 @@
 /** The handlers of Health.Subscribe and Health.ServiceIndex (core/endpoints/subscribe.ts). */
 import { anonymousToken, type Caller } from "../../../acl/acl.ts";
 import { readCacheKey } from "../../../api/read-key.ts";
-import { type Consistency, withFilteredFlag, type ReadMeta, type ReadOptions, type StoreApi } from "../../../api/store.ts";
+import { type Consistency, type ReadMeta, type ReadOptions, type StoreApi, withFilteredFlag } from "../../../api/store.ts";
 import type { Fields } from "../../../codec/fields.ts";
 import type { Encodable } from "../../../codec/msgpack.ts";
 import type { NamedHandler } from "../../../endpoints/dispatch/method.ts";
 import {
-  decodeSubscriptionKey,
   type CloseReason,
+  decodeSubscriptionKey,
   encodeCloseReason,
   encodeEvents,
   encodeRegistration,
@@ -26,8 +26,8 @@ import { AgentError, rejected } from "../../../types/errors.ts";
 import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
-import { requiredPermissions, mayReadAllRows } from "../../acl/queries.ts";
-import { type InstanceChange, highestIndexOf } from "./feed.ts";
+import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";
+import { highestIndexOf, type InstanceChange } from "./feed.ts";
 import { batchesOf, type ProgressSinceSnapshot } from "./subscriber.ts";
 import { Subscriptions, type SubscriptionsOptions } from "./subscriptions.ts";
 

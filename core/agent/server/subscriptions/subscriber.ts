@@ -4,7 +4,7 @@ import { CancelSource } from "../../../time/cancel-source.ts";
 import type { SharedTurns } from "../../../time/turns.ts";
 import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { type InstanceChange, type ServiceHealthFeed, serviceInstanceKey, highestIndexOf, type Update } from "./feed.ts";
+import { highestIndexOf, type InstanceChange, type ServiceHealthFeed, serviceInstanceKey, type Update } from "./feed.ts";
 
 /** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
 export const backlogBytesMax: number = 8 * 1024 * 1024;

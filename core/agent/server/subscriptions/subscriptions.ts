@@ -15,7 +15,7 @@ import type { ServerContext } from "../../../plugin/rpc.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { SharedTurns } from "../../../time/turns.ts";
 import { CatalogFeeds } from "./catalog-feeds.ts";
-import { type InstanceChange, type ChangeEncoding, ServiceHealthFeed } from "./feed.ts";
+import { type ChangeEncoding, type InstanceChange, ServiceHealthFeed } from "./feed.ts";
 import { type EventWriter, Subscriber } from "./subscriber.ts";
 
 export interface SubscriptionsOptions {

@@ -16,10 +16,10 @@ import { minute } from "../base/time.ts";
 import { CopyableLine, Empty, Tabs } from "../parts/parts.ts";
 import { Editor } from "./editor.tsx";
 import { List } from "./list.tsx";
-import { RecordProperties, RecordDetails } from "./record.tsx";
+import { t } from "./messages.ts";
+import { RecordDetails, RecordProperties } from "./record.tsx";
 import { type AclRecord, kinds } from "./records.ts";
 import { AccessExplainer } from "./why.tsx";
-import { t } from "./messages.ts";
 
 const tabs = [...kinds, "mine"] as const;
 

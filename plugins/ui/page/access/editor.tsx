@@ -5,9 +5,9 @@ import { settings } from "../base/settings.ts";
 import { Button, notify } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Card, Field, Select } from "./fields.tsx";
-import { type AclRecord, isBuiltIn, type Kind, keyOf, recordHref, recordApiPath, titleOf } from "./records.ts";
-import { type RecordEditorProps, GrantsEditor } from "./sources.tsx";
 import { t } from "./messages.ts";
+import { type AclRecord, isBuiltIn, type Kind, keyOf, recordApiPath, recordHref, titleOf } from "./records.ts";
+import { GrantsEditor, type RecordEditorProps } from "./sources.tsx";
 
 /** Holds only the user's changes, so that the other fields follow the agent. */
 export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {

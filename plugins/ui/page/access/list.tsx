@@ -1,10 +1,10 @@
 import { useMemo } from "preact/hooks";
 import { useLive } from "../base/live.ts";
-import { href, navigate, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { href, navigate, route, setQuery } from "../base/router.ts";
 import { Button, CopyableLine, Empty, Icon, LoadingOrError, SearchField, Table, Time } from "../parts/parts.ts";
-import { type AclRecord, type Kind, keyOf, recordHref, aclReadRule, grantsOf, titleOf } from "./records.ts";
 import { t } from "./messages.ts";
+import { type AclRecord, aclReadRule, grantsOf, type Kind, keyOf, recordHref, titleOf } from "./records.ts";
 
 function rowOf(record: AclRecord) {
   const title = titleOf(record);

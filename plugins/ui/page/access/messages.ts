@@ -1,4 +1,4 @@
-import { plural, defineMessages } from "../base/messages.ts";
+import { defineMessages, plural } from "../base/messages.ts";
 
 export const t = defineMessages(
   {

@@ -1,25 +1,25 @@
 import { requestJson } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
+import { displayName } from "../base/messages.ts";
 import { href, navigate } from "../base/router.ts";
 import { minute, timeText } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
-import { Button, CopyableLine, confirm, copyText, Empty, notify, LoadingOrError } from "../parts/parts.ts";
+import { Button, CopyableLine, confirm, copyText, Empty, LoadingOrError, notify } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Editor } from "./editor.tsx";
 import { Card } from "./fields.tsx";
+import { t } from "./messages.ts";
 import {
   type AclRecord,
+  aclReadRule,
+  grantsOf,
   isBuiltIn,
   type Kind,
   keyOf,
-  recordHref,
   recordApiPath,
-  aclReadRule,
-  grantsOf,
+  recordHref,
   titleOf,
 } from "./records.ts";
 import { AccessExplainer } from "./why.tsx";
-import { t } from "./messages.ts";
 
 export function RecordDetails({ kind, id, isOwn }: { kind: Kind; id: string; isOwn: boolean }) {
   const live = useLive<AclRecord>(recordApiPath(kind, id));

@@ -1,6 +1,7 @@
 /** ACL records as the HTTP API shows them. */
-import { href } from "../base/router.ts";
+
 import { displayName } from "../base/messages.ts";
+import { href } from "../base/router.ts";
 
 /** The API's word for one record, by its word for the list. The address uses the latter. */
 const singulars = { tokens: "token", policies: "policy", roles: "role", "auth-methods": "auth-method" };

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
 import { useLive } from "../base/live.ts";
-import { datacenter } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { datacenter } from "../base/router.ts";
 import { Button } from "../parts/parts.ts";
 import { Field, Select } from "./fields.tsx";
-import { type AclRecord, keyOf, type GrantField, grantsOf, titleOf } from "./records.ts";
 import { t } from "./messages.ts";
+import { type AclRecord, type GrantField, grantsOf, keyOf, titleOf } from "./records.ts";
 
 export interface RecordEditorProps {
   readonly record: AclRecord;

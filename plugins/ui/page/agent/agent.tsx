@@ -4,17 +4,18 @@
  *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
  *   log.tsx       its log; log-stream.ts follows it
  */
+
+import { memberStatus, memberVersionText } from "../../rules/cluster.ts";
+import { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics } from "../../rules/metrics.ts";
 import { agentVersionText, self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
-import { localDatacenter, href } from "../base/router.ts";
-import { durationText, minute, now, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
+import { href, localDatacenter } from "../base/router.ts";
+import { durationText, minute, now, timeText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
 import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
 import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
-import { memberStatus, memberVersionText } from "../../rules/cluster.ts";
-import { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics } from "../../rules/metrics.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";

@@ -1,9 +1,9 @@
 /** An agent keeps only its last interval, so the page collects the history itself. */
 import { memoryUsageThresholds } from "../../../../core/types/thresholds.ts";
-import { commitTime, gaugeOf, memoryUse, type Metrics, requestRates, intervalStartTime } from "../../rules/metrics.ts";
+import { commitTime, gaugeOf, intervalStartTime, type Metrics, memoryUse, requestRates } from "../../rules/metrics.ts";
 import { self } from "../base/agent.ts";
-import { hour } from "../base/time.ts";
 import { formatCount } from "../base/messages.ts";
+import { hour } from "../base/time.ts";
 import { HealthIcon } from "../parts/parts.ts";
 import { Chart } from "./chart.tsx";
 import { t } from "./messages.ts";

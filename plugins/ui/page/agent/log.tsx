@@ -1,11 +1,11 @@
 /** The agent's log from the moment at which the page was opened. */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { tabInFront } from "../base/connections.ts";
-import { route, setQuery } from "../base/router.ts";
 import { markInvisible } from "../base/messages.ts";
+import { route, setQuery } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
 import { explainError } from "../parts/notices.tsx";
-import { Button, SegmentedControl, copyText, SearchField } from "../parts/parts.ts";
+import { Button, copyText, SearchField, SegmentedControl } from "../parts/parts.ts";
 import { linesMax, useLog } from "./log-stream.ts";
 import { t } from "./messages.ts";
 

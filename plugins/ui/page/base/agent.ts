@@ -1,7 +1,7 @@
 /** The agent behind the page: its name, its features, and whether it still answers. */
 import { computed, effect, signal } from "@preact/signals";
 import { versionText } from "../../rules/cluster.ts";
-import { requestJson, request, statusOf } from "./api.ts";
+import { request, requestJson, statusOf } from "./api.ts";
 import { tabVisible } from "./connections.ts";
 import { datacenter, localDatacenter, type Query } from "./router.ts";
 import { settings } from "./settings.ts";

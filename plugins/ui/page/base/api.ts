@@ -1,8 +1,8 @@
 /** Single requests to the HTTP API. Paths are relative to /v1/; the caller encodes names. */
 import { pageConfig, rootUrl } from "./base.ts";
+import { defineMessages, displayName } from "./messages.ts";
 import { datacenter, type Query, queryText } from "./router.ts";
 import { settings } from "./settings.ts";
-import { displayName, defineMessages } from "./messages.ts";
 
 /** The message is the agent's own text. The status is 0 if the agent did not answer. */
 export interface ApiError extends Error {

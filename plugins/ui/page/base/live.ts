@@ -4,7 +4,7 @@
  */
 import { effect, type Signal, signal, untracked } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
-import { agentLost, retryDelay, cacheScope } from "./agent.ts";
+import { agentLost, cacheScope, retryDelay } from "./agent.ts";
 import { type ApiError, request, statusOf } from "./api.ts";
 import { tabInFront, tabVisible, tryReserveConnection } from "./connections.ts";
 import { optionsKey } from "./options-key.ts";

@@ -1,7 +1,7 @@
 /** Times for people. All arguments are milliseconds. */
 import { computed, signal } from "@preact/signals";
+import { defineMessages, plural } from "./messages.ts";
 import { settings } from "./settings.ts";
-import { plural, defineMessages } from "./messages.ts";
 
 export const minute = 60_000;
 export const hour = 60 * minute;

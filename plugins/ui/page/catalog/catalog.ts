@@ -12,14 +12,14 @@
  *   health.tsx  instances.tsx   marks, pulses, and a table of instances
  */
 import { awaitsFirstResult, startingTimeMax } from "../../../../core/catalog/health/health.ts";
+import { apiExtensionSupport } from "../base/agent.ts";
+import { request } from "../base/api.ts";
 import { parseList } from "../base/json-list.ts";
 import { type LiveResult, reread, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
 import { day } from "../base/time.ts";
 import { betweenFrames } from "../base/turns.ts";
-import { buildCatalog, type Catalog, nodeScopedKey, type NodeRecord, type CatalogItem } from "./model.ts";
-import { apiExtensionSupport } from "../base/agent.ts";
-import { request } from "../base/api.ts";
+import { buildCatalog, type Catalog, type CatalogItem, type NodeRecord, nodeScopedKey } from "./model.ts";
 
 const path = "internal/ui/nodes";
 

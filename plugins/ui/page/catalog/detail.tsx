@@ -3,14 +3,14 @@ import { type ComponentChildren, Fragment } from "preact";
 import { isTokenRejected, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
-import { href, navigate } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
-import { CommandButton, Empty, Icon, HealthIcon, Menu, NoPermission, LoadingOrError, UndoNotices } from "../parts/parts.ts";
+import { href, navigate } from "../base/router.ts";
+import { CommandButton, Empty, HealthIcon, Icon, LoadingOrError, Menu, NoPermission, UndoNotices } from "../parts/parts.ts";
 import { hrefOf, useCatalog } from "./catalog.ts";
+import { t } from "./messages.ts";
 import type { Catalog, Meta, Node, Service } from "./model.ts";
 import { commandsOf, maintenanceCommand } from "./repairs.tsx";
 import { closestMatch } from "./search.ts";
-import { t } from "./messages.ts";
 
 type Listed = Node | Service;
 

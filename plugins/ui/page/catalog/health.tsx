@@ -1,13 +1,13 @@
 /** Small pictures and phrases for the health of one subject. */
 import { useMemo } from "preact/hooks";
-import { day, timeText } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
-import { type Health, healthLabels, Icon, HealthIcon, Time } from "../parts/parts.ts";
+import { day, timeText } from "../base/time.ts";
+import { type Health, HealthIcon, healthLabels, Icon, Time } from "../parts/parts.ts";
 import { hrefOf } from "./catalog.ts";
-import { healthyCountOf, type Instance, isUnhealthy, type Service, type CatalogItem, worstHealth } from "./model.ts";
 import { type RecentHistory, useStateSince } from "./history.ts";
-import { mergeTimeRanges, type HealthPeriod } from "./spans.ts";
 import { t } from "./messages.ts";
+import { type CatalogItem, healthyCountOf, type Instance, isUnhealthy, type Service, worstHealth } from "./model.ts";
+import { type HealthPeriod, mergeTimeRanges } from "./spans.ts";
 
 const pipsMax = 12;
 

@@ -4,15 +4,15 @@ import { useMemo } from "preact/hooks";
 import { apiExtensionSupport } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { day, minute, now } from "../base/time.ts";
-import { type Catalog, type Check, decidingChecksOf, groupBy, isUnhealthy, nodeScopedKey, type CatalogItem } from "./model.ts";
+import { type Catalog, type CatalogItem, type Check, decidingChecksOf, groupBy, isUnhealthy, nodeScopedKey } from "./model.ts";
 import {
   type Change,
+  type FailureSpan,
+  failureSpansOf,
   type HealthPeriod,
   healthPeriodsOf,
   type RegistrationSpan,
   registrationSpansOf,
-  type FailureSpan,
-  failureSpansOf,
 } from "./spans.ts";
 
 export const changesMax = 10_000;

@@ -1,10 +1,10 @@
 import { displayName } from "../base/messages.ts";
 import { CommandButton, HealthIcon, Table } from "../parts/parts.ts";
-import { NameCell, HealthTimeline, StateCell, Tags } from "./health.tsx";
-import { hostPortOf, type Instance } from "./model.ts";
+import { HealthTimeline, NameCell, StateCell, Tags } from "./health.tsx";
 import type { RecentHistory } from "./history.ts";
-import { commandsOf, maintenanceCommand, removeCommand } from "./repairs.tsx";
 import { t } from "./messages.ts";
+import { hostPortOf, type Instance } from "./model.ts";
+import { commandsOf, maintenanceCommand, removeCommand } from "./repairs.tsx";
 
 export function InstanceButtons({ instance }: { instance: Instance }) {
   return (

@@ -5,25 +5,25 @@ import { useMemo } from "preact/hooks";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { useLive } from "../base/live.ts";
+import { displayName, formatCount } from "../base/messages.ts";
 import { route, setQuery } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
 import {
   Button,
-  SegmentedControl,
   type Column,
   CommandButton,
   Empty,
-  Loading,
   HealthIcon,
+  Loading,
   SearchField,
+  SegmentedControl,
   Table,
   UndoNotices,
 } from "../parts/parts.ts";
-import { CatalogForbidden, lastListRows, DidYouMean } from "./detail.tsx";
-import { compareNames, countWithHealth, type Node, type Service, severity } from "./model.ts";
-import { commandsOf, maintenanceCommand, shortNameList, removeCommand } from "./repairs.tsx";
-import { isFilterExpression, leadingFiltersPattern, matcher, stateNames, searchableStateNames } from "./search.ts";
+import { CatalogForbidden, DidYouMean, lastListRows } from "./detail.tsx";
 import { t } from "./messages.ts";
+import { compareNames, countWithHealth, type Node, type Service, severity } from "./model.ts";
+import { commandsOf, maintenanceCommand, removeCommand, shortNameList } from "./repairs.tsx";
+import { isFilterExpression, leadingFiltersPattern, matcher, searchableStateNames, stateNames } from "./search.ts";
 
 type Listed = Node | Service;
 

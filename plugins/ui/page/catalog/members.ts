@@ -1,17 +1,17 @@
 /** The facts about nodes that gossip and Raft know. */
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
+import { parseDurationMillis } from "../../../../core/catalog/health/health.ts";
 import {
   type AutopilotHealthResponse,
   type ClusterHealth,
   clusterHealth,
   failedMembers,
   type Member,
+  memberVersionText,
   type Peer,
   peersFromStatus,
-  memberVersionText,
 } from "../../rules/cluster.ts";
-import { parseDurationMillis } from "../../../../core/catalog/health/health.ts";
 import { connectionState, self } from "../base/agent.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { isLocalDatacenter } from "../base/router.ts";

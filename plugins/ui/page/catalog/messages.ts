@@ -1,4 +1,4 @@
-import { formatCount, plural, defineMessages } from "../base/messages.ts";
+import { defineMessages, formatCount, plural } from "../base/messages.ts";
 
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten"];
 /** English headlines spell numbers up to ten. */

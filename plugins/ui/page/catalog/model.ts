@@ -1,15 +1,16 @@
 /** The answer of /v1/internal/ui/nodes, as records with their health. Lists are worst first. */
-import { foldCase, listedSpelling } from "../../../../core/types/names.ts";
-import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/types/steps.ts";
+
 import {
   type CheckState,
-  checkState,
   type CheckStatus,
+  checkState,
   instanceState,
   type RatedInstance,
   rateInstances,
   serviceState,
 } from "../../../../core/catalog/health/health.ts";
+import { foldCase, listedSpelling } from "../../../../core/types/names.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/types/steps.ts";
 import type { Health } from "../parts/parts.ts";
 
 export interface Check extends CheckStatus {

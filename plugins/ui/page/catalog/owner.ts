@@ -2,9 +2,9 @@
  * Requests that repair. They go to the agent that owns a node, since it would undo a change of the
  * catalog. A node without an agent is changed in the catalog.
  */
-import { connectionState, apiExtensionSupport, self } from "../base/agent.ts";
-import { requestJson, isUnsafePath, request } from "../base/api.ts";
-import { isLocalDatacenter, datacenter } from "../base/router.ts";
+import { apiExtensionSupport, connectionState, self } from "../base/agent.ts";
+import { isUnsafePath, request, requestJson } from "../base/api.ts";
+import { datacenter, isLocalDatacenter } from "../base/router.ts";
 import type { Check, Instance, Node } from "./model.ts";
 
 export type InstanceOrNode = Instance | Node;

@@ -3,12 +3,12 @@ import { useRef } from "preact/hooks";
 import { cacheScope, self } from "../base/agent.ts";
 import { requestJson } from "../base/api.ts";
 import type { Command } from "../base/commands.ts";
-import { isLocalDatacenter, datacenter } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { datacenter, isLocalDatacenter } from "../base/router.ts";
 import { Button, closeDialog, confirm, copyText, Dialog, notify, openDialog } from "../parts/parts.ts";
-import { type Check, healthOf, isUnhealthy, type Node, type CatalogItem } from "./model.ts";
-import * as owner from "./owner.ts";
 import { t } from "./messages.ts";
+import { type CatalogItem, type Check, healthOf, isUnhealthy, type Node } from "./model.ts";
+import * as owner from "./owner.ts";
 
 /** "payments", or "payments on api-03". */
 function titleOf(subject: CatalogItem): string {

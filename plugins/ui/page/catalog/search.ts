@@ -1,6 +1,6 @@
 /** The language of the search field: words, tokens such as `tag:pci`, or a filter for the agent. */
 import type { Health } from "../parts/parts.ts";
-import { underlyingStateOf, type Instance, type CatalogItem } from "./model.ts";
+import { type CatalogItem, type Instance, underlyingStateOf } from "./model.ts";
 
 export const stateNames = {
   down: "down",

@@ -1,10 +1,10 @@
 /** The words for the health of the servers, which the overview, Cluster and the banner share. */
 import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
-import { displayName, defineMessages } from "../base/messages.ts";
+import { defineMessages, displayName } from "../base/messages.ts";
 import type { Health } from "../parts/parts.ts";
+import { t as common, spellNumber } from "./messages.ts";
 import { serfCheckId } from "./model.ts";
 import type { Change } from "./spans.ts";
-import { t as common, spellNumber } from "./messages.ts";
 
 const namedMax = 3;
 const servers = (count: number): string => `${spellNumber(count)} server${count === 1 ? "" : "s"}`;

@@ -9,20 +9,20 @@ import type { ClusterHealth } from "../../rules/cluster.ts";
 import { request } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";
-import { isLocalDatacenter, datacenter } from "../base/router.ts";
-import { durationText, hour, now } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
+import { datacenter, isLocalDatacenter } from "../base/router.ts";
+import { durationText, hour, now } from "../base/time.ts";
 import { useCatalog } from "../catalog/catalog.ts";
+import { useChanges } from "../catalog/history.ts";
 import { useClusterHealth, useNodesWithGossipFallback } from "../catalog/members.ts";
 import type { Node } from "../catalog/model.ts";
-import { useChanges } from "../catalog/history.ts";
 import { shortNameList } from "../catalog/repairs.tsx";
-import { clusterHealthExplanation, clusterHeadline, healthByClusterState } from "../catalog/servers.ts";
+import { clusterHeadline, clusterHealthExplanation, healthByClusterState } from "../catalog/servers.ts";
 import { CommandButton, HealthIcon, LoadingOrError } from "../parts/parts.ts";
 import { Datacenters, GossipKey, MemberCountsCard } from "./gossip.tsx";
 import { LatencyMapCard } from "./map.tsx";
-import { QuorumRecoveryGuide, Servers } from "./servers.tsx";
 import { t } from "./messages.ts";
+import { QuorumRecoveryGuide, Servers } from "./servers.tsx";
 
 const snapshotTimeMax = hour;
 

@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
-import { requestJson } from "../base/api.ts";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { memberStatus } from "../../rules/cluster.ts";
 import { connectionState, self } from "../base/agent.ts";
+import { requestJson } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
+import { displayName, formatCount } from "../base/messages.ts";
 import { datacenter, href } from "../base/router.ts";
 import { hoursAndMinutesText, minute, now, timeText } from "../base/time.ts";
-import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type CoordinateRow, coordinateOf, reconnectTimeout, useMembers } from "../catalog/members.ts";
-import { serfCheckId, type Node } from "../catalog/model.ts";
 import { useStateSince } from "../catalog/history.ts";
+import { type CoordinateRow, coordinateOf, reconnectTimeout, useMembers } from "../catalog/members.ts";
+import { type Node, serfCheckId } from "../catalog/model.ts";
 import { removeCommand } from "../catalog/repairs.tsx";
-import { CommandButton, CopyableLine, type Health, HealthIcon, Button } from "../parts/parts.ts";
+import { Button, CommandButton, CopyableLine, type Health, HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const lostShownMax = 5;

@@ -1,19 +1,19 @@
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { self } from "../base/agent.ts";
-import { route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { route, setQuery } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
 import { roleOf, useCoordinates } from "../catalog/members.ts";
 import { compareNames, groupBy, type Node } from "../catalog/model.ts";
 import { Icon } from "../parts/parts.ts";
 import {
-  placeNodeDots,
-  ringAspectRatio,
-  mapHalfSize,
   LabelPlacer,
-  type RelativeCoordinate,
+  mapHalfSize,
   type Point,
+  placeNodeDots,
+  type RelativeCoordinate,
+  ringAspectRatio,
   roundTripRings,
 } from "./layout.ts";
 import { t } from "./messages.ts";

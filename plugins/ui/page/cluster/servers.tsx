@@ -1,13 +1,13 @@
-import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
 import { parseDurationMillis } from "../../../../core/catalog/health/health.ts";
+import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
 import { request } from "../base/api.ts";
 import { type Command, useCommands } from "../base/commands.ts";
+import { displayName, formatCount } from "../base/messages.ts";
 import { href } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMemberVersions } from "../catalog/members.ts";
 import { compareNames } from "../catalog/model.ts";
-import { CommandButton, CopyableLine, copyText, Icon, HealthIcon, Menu, notify, Table, Time } from "../parts/parts.ts";
+import { CommandButton, CopyableLine, copyText, HealthIcon, Icon, Menu, notify, Table, Time } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const marks = { alive: "ok", unhealthy: "warn", failed: "crit", unknown: "lost" } as const;

@@ -5,13 +5,13 @@ import { useLayoutEffect, useState } from "preact/hooks";
 import { statusOf } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
+import { displayName } from "../base/messages.ts";
 import { datacenter } from "../base/router.ts";
 import { onSignOut, settings } from "../base/settings.ts";
-import { displayName } from "../base/messages.ts";
-import { SideBySideDiff, CodeBlock, CodeEditor } from "../kv/source.tsx";
+import { CodeBlock, CodeEditor, SideBySideDiff } from "../kv/source.tsx";
 import { useSyntaxIssue, Validity } from "../kv/value/validity.tsx";
-import { NoticeErrorDetails, explainError } from "../parts/notices.tsx";
-import { runAndNotifyOnError, Button, CommandButton, confirm, copyText, HealthIcon } from "../parts/parts.ts";
+import { explainError, NoticeErrorDetails } from "../parts/notices.tsx";
+import { Button, CommandButton, confirm, copyText, HealthIcon, runAndNotifyOnError } from "../parts/parts.ts";
 import { type Fields, inexactIntegers } from "./documents.ts";
 import { t } from "./messages.ts";
 

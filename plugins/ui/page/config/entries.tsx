@@ -1,16 +1,16 @@
 import { useRef } from "preact/hooks";
 import { Select } from "../access/fields.tsx";
-import { requestJson, request } from "../base/api.ts";
+import { request, requestJson } from "../base/api.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
+import { displayName, shellQuote } from "../base/messages.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { shellQuote, displayName } from "../base/messages.ts";
 import { Card, PropertyList } from "../catalog/detail.tsx";
 import { compareNames } from "../catalog/model.ts";
-import { CopyableLine, Empty, Failure, Loading, NoPermission, notify, LoadingOrError } from "../parts/parts.ts";
+import { CopyableLine, Empty, Failure, Loading, LoadingOrError, NoPermission, notify } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
-import { type Entry, examples, type Fields, fieldOf, kinds, nameOf, editableJsonOf } from "./documents.ts";
+import { type Entry, editableJsonOf, examples, type Fields, fieldOf, kinds, nameOf } from "./documents.ts";
 import { DocumentEditor } from "./editor.tsx";
-import { entryPath, primaryDatacenterQuery, isUnknownKind } from "./entry-api.ts";
+import { entryPath, isUnknownKind, primaryDatacenterQuery } from "./entry-api.ts";
 import { DocumentHead, List, ListHead } from "./frame.tsx";
 import { t } from "./messages.ts";
 

@@ -1,8 +1,8 @@
 /** The parts that the pages of config entries and of prepared queries share. */
 import type { ComponentChildren } from "preact";
 import { type Command, useCommands } from "../base/commands.ts";
-import { href, navigate, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { href, navigate, route, setQuery } from "../base/router.ts";
 import { CommandButton, confirm, Icon, NoMatch, notify, SearchField, Table, Tabs } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 

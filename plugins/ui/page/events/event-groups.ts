@@ -4,7 +4,7 @@
  * consequences of their cause, or a silent part of it.
  */
 import { awaitsFirstResult, checkState } from "../../../../core/catalog/health/health.ts";
-import { type Check, serfCheckId, groupBy, nodeScopedKey } from "../catalog/model.ts";
+import { type Check, groupBy, nodeScopedKey, serfCheckId } from "../catalog/model.ts";
 import { type Change, stateBefore } from "../catalog/spans.ts";
 import type { Health } from "../parts/parts.ts";
 

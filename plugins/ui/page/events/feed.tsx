@@ -8,8 +8,8 @@ import { timeText } from "../base/time.ts";
 import type { Catalog } from "../catalog/model.ts";
 import { Button } from "../parts/parts.ts";
 import { isHoveredOrFocused } from "../parts/steady.ts";
-import { EventGroupRow } from "./line.tsx";
 import type { EventGroup } from "./event-groups.ts";
+import { EventGroupRow } from "./line.tsx";
 import { t } from "./messages.ts";
 
 const rowsMax = 50;

@@ -1,12 +1,13 @@
 /** One event group as a row: time, before and after, the sentence, and its consequences. */
+
+import { displayName } from "../base/messages.ts";
 import { href } from "../base/router.ts";
 import { durationText, hoursAndMinutesText, timeText } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
 import { reconnectTimeout } from "../catalog/members.ts";
 import { type Catalog, healthyCountOf, type Node } from "../catalog/model.ts";
 import { removeCommand } from "../catalog/repairs.tsx";
 import { keyHref } from "../kv/address.ts";
-import { CommandButton, Icon, HealthIcon, Time } from "../parts/parts.ts";
+import { CommandButton, HealthIcon, Icon, Time } from "../parts/parts.ts";
 import type { EventGroup } from "./event-groups.ts";
 import { t } from "./messages.ts";
 

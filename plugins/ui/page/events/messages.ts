@@ -1,4 +1,4 @@
-import { formatCount, plural, defineMessages } from "../base/messages.ts";
+import { defineMessages, formatCount, plural } from "../base/messages.ts";
 
 export const t = defineMessages(
   {

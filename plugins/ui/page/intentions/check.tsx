@@ -1,13 +1,13 @@
 /** "May A call B, and why". The address holds the question as `source` and `destination`. */
 import { useState } from "preact/hooks";
 import { Card, Field } from "../access/fields.tsx";
-import { route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { route, setQuery } from "../base/router.ts";
 import { Button, Failure } from "../parts/parts.ts";
 import { IntentionActionBadge, IntentionLink, Permissions, serviceDatalistId } from "./marks.tsx";
-import { applicableIntentions, effectOf, isSamePair, type SourceAndDestination } from "./model.ts";
-import { isQueryableName, intentionHref, useCheck, useMatch } from "./store.ts";
 import { t } from "./messages.ts";
+import { applicableIntentions, effectOf, isSamePair, type SourceAndDestination } from "./model.ts";
+import { intentionHref, isQueryableName, useCheck, useMatch } from "./store.ts";
 
 export function Check() {
   const [SourceName = "", DestinationName = ""] = ["source", "destination"].map((name) => route.value.query.get(name) ?? "");

@@ -1,32 +1,32 @@
 import { useState } from "preact/hooks";
 import { Field } from "../access/fields.tsx";
 import { type Command, useCommands } from "../base/commands.ts";
+import { displayName } from "../base/messages.ts";
 import { href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
-import { displayName } from "../base/messages.ts";
-import { type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
-import { Button, SegmentedControl, CommandButton, confirm, Empty, Icon, notify, LoadingOrError } from "../parts/parts.ts";
+import { metaProperties, type Property, PropertyList } from "../catalog/detail.tsx";
+import { Button, CommandButton, confirm, Empty, Icon, LoadingOrError, notify, SegmentedControl } from "../parts/parts.ts";
 import { IntentionActionBadge, Permissions, ServiceDatalist, serviceDatalistId, titleOf } from "./marks.tsx";
+import { t } from "./messages.ts";
 import {
   type Action,
   effectOf,
-  wildcardPair,
+  fallbackIntentionsOf,
   type Intention,
   isSamePair,
-  type SourceAndDestination,
   peerOf,
-  fallbackIntentionsOf,
+  type SourceAndDestination,
+  wildcardPair,
 } from "./model.ts";
 import {
-  type EditableIntentionFields,
-  updateOrDelete,
-  intentionFingerprint,
   create,
+  type EditableIntentionFields,
+  intentionFingerprint,
   intentionReadAclRule,
+  updateOrDelete,
   useCheck,
   useMatch,
 } from "./store.ts";
-import { t } from "./messages.ts";
 
 /** `named` is undefined if the user is to type the names. */
 export function Editor({ named, peer }: { named: SourceAndDestination | undefined; peer: string }) {

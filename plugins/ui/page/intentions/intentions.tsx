@@ -10,16 +10,16 @@
 import { useMemo } from "preact/hooks";
 import { useCommands } from "../base/commands.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
+import { displayName, formatCount } from "../base/messages.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
-import { CommandButton, Empty, Icon, NoMatch, NoPermission, LoadingOrError, SearchField, Table } from "../parts/parts.ts";
+import { CommandButton, Empty, Icon, LoadingOrError, NoMatch, NoPermission, SearchField, Table } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { Check } from "./check.tsx";
 import { deleteCommand, Editor } from "./editor.tsx";
 import { IntentionActionBadge, intentionEndText, ServiceDatalist } from "./marks.tsx";
-import { effectOf, wildcardPair, type Intention, isSamePair, peerOf, parseConsulUiSlug } from "./model.ts";
-import { intentionHref, intentionReadAclRule, useCheck } from "./store.ts";
 import { t } from "./messages.ts";
+import { effectOf, type Intention, isSamePair, parseConsulUiSlug, peerOf, wildcardPair } from "./model.ts";
+import { intentionHref, intentionReadAclRule, useCheck } from "./store.ts";
 
 export function Page() {
   const live = useLive<Intention[]>("connect/intentions");

@@ -2,9 +2,9 @@
 import { displayName } from "../base/messages.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { Icon } from "../parts/parts.ts";
-import { conditionsOf, type ActionOrL7, type Intention, type SourceAndDestination, peerOf } from "./model.ts";
-import { intentionHref } from "./store.ts";
 import { t } from "./messages.ts";
+import { type ActionOrL7, conditionsOf, type Intention, peerOf, type SourceAndDestination } from "./model.ts";
+import { intentionHref } from "./store.ts";
 
 const icons = { allow: "check", deny: "x", l7: "settings" };
 

@@ -1,6 +1,7 @@
 /** Intentions as the HTTP API shows them, and which of them decides a connection. */
-import type { Service, Upstream } from "../catalog/model.ts";
+
 import { sameName } from "../../../../core/types/names.ts";
+import type { Service, Upstream } from "../catalog/model.ts";
 
 export type Action = "allow" | "deny";
 

@@ -2,12 +2,12 @@
  * Reads and writes intentions. Those with an ID are written by it, which keeps the IDs. All others
  * are sources of a `service-intentions` entry, which is written with check-and-set.
  */
-import { apiError, requestJson, request } from "../base/api.ts";
+import { apiError, request, requestJson } from "../base/api.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
 import { href } from "../base/router.ts";
-import { entryPath, primaryDatacenterQuery, isUnknownKind } from "../config/entry-api.ts";
-import { type Action, type Intention, type SourceAndDestination, peerOf } from "./model.ts";
+import { entryPath, isUnknownKind, primaryDatacenterQuery } from "../config/entry-api.ts";
 import { t } from "./messages.ts";
+import { type Action, type Intention, peerOf, type SourceAndDestination } from "./model.ts";
 
 export const intentionHref = ({ SourceName, DestinationName }: SourceAndDestination, peer = ""): string =>
   href(["intentions", SourceName, DestinationName], { peer: peer || undefined });

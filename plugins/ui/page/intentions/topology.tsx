@@ -4,13 +4,14 @@
  */
 import { useMemo } from "preact/hooks";
 import { type LiveResult, useLive } from "../base/live.ts";
+import { displayName, formatCount } from "../base/messages.ts";
 import { datacenter, href } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type Catalog, compareNames, healthyCountOf, type Service } from "../catalog/model.ts";
-import { Icon, HealthIcon } from "../parts/parts.ts";
+import { HealthIcon, Icon } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { IntentionActionBadge, IntentionLink } from "./marks.tsx";
+import { t } from "./messages.ts";
 import {
   type Action,
   applicableIntentions,
@@ -18,11 +19,10 @@ import {
   effectOf,
   type Intention,
   isSamePair,
-  type UpstreamOrDownstream,
   type SourceAndDestination,
+  type UpstreamOrDownstream,
 } from "./model.ts";
-import { isQueryableName, intentionHref, useCheck, useMatch } from "./store.ts";
-import { t } from "./messages.ts";
+import { intentionHref, isQueryableName, useCheck, useMatch } from "./store.ts";
 
 type Summary = { readonly Name: string; readonly Datacenter?: string; readonly PeerName?: string };
 type Inferred = Readonly<Record<"Upstreams" | "Downstreams", readonly Summary[] | null>>;

@@ -8,19 +8,20 @@
  *   store/     reads and writes; every write is a check-and-set
  *   text/      colours, mistakes, differences, merge
  */
+
+import { useMemo } from "preact/hooks";
 import { useCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
-import { navigate, route } from "../base/router.ts";
 import { formatCount } from "../base/messages.ts";
-import { CommandButton, CopyableLine, Empty, Menu, NoPermission, LoadingOrError, UndoNotices } from "../parts/parts.ts";
+import { navigate, route } from "../base/router.ts";
+import { CommandButton, CopyableLine, Empty, LoadingOrError, Menu, NoPermission, UndoNotices } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { pageCommands, pathCommands } from "./actions/actions.ts";
 import { currentPath, keyHref } from "./address.ts";
 import { draftOf } from "./drafts.ts";
-import { isFolder, parentOf } from "./store/pairs.ts";
-import { useMemo } from "preact/hooks";
-import { PathBar } from "./path-bar.tsx";
 import { t } from "./messages.ts";
+import { PathBar } from "./path-bar.tsx";
+import { isFolder, parentOf } from "./store/pairs.ts";
 import { RowList } from "./tree/row-list.tsx";
 import { Tree } from "./tree/tree.tsx";
 import { Value } from "./value/value.tsx";

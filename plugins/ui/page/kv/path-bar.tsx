@@ -2,8 +2,8 @@ import type { ComponentChildren } from "preact";
 import { displayName } from "../base/messages.ts";
 import { Icon } from "../parts/parts.ts";
 import { keyHref } from "./address.ts";
-import { ancestorFolders, nameOf, parentOf } from "./store/pairs.ts";
 import { t } from "./messages.ts";
+import { ancestorFolders, nameOf, parentOf } from "./store/pairs.ts";
 
 const foldersMax = 8;
 

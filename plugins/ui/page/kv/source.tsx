@@ -2,8 +2,8 @@
 /** A value as numbered, coloured lines: to read, to edit, and to compare. */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type ChangedLineMarks, marksOf, type BeforeAndAfter } from "./text/diff.ts";
-import { highlightLine, type Format, formatOf, lineEnds, restoreLineEndings } from "./text/text.ts";
+import { type BeforeAndAfter, type ChangedLineMarks, marksOf } from "./text/diff.ts";
+import { type Format, formatOf, highlightLine, lineEnds, restoreLineEndings } from "./text/text.ts";
 
 interface SourceProps {
   readonly label: string;

@@ -1,10 +1,10 @@
-import { durationText, now } from "../base/time.ts";
 import { displayName } from "../base/messages.ts";
+import { durationText, now } from "../base/time.ts";
 import { keyHref } from "../kv/address.ts";
 import { CommandButton, Icon, Time } from "../parts/parts.ts";
 import type { Claim } from "./claims.ts";
-import { releaseCommand } from "./release.ts";
 import { t } from "./messages.ts";
+import { releaseCommand } from "./release.ts";
 
 export function KeyCell({ claim }: { claim: Claim }) {
   if (claim.kind === "idle") return <td class="max faint">{t.idle}</td>;

@@ -1,8 +1,8 @@
-import { href } from "../base/router.ts";
 import { formatCount } from "../base/messages.ts";
+import { href } from "../base/router.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
-import { useClaims } from "./use-claims.ts";
 import { t } from "./messages.ts";
+import { useClaims } from "./use-claims.ts";
 
 const rowsMax = 20;
 

@@ -6,25 +6,26 @@
  *   release.ts      releases a key, or ends a session
  *   cells.tsx       the cells that this page shares with locks-of.tsx, the card of a node
  */
-import { href, route, setQuery } from "../base/router.ts";
+
 import { displayName } from "../base/messages.ts";
+import { href, route, setQuery } from "../base/router.ts";
 import {
   CommandButton,
   CopyableLine,
   Empty,
   Failure,
+  LoadingOrError,
   NoMatch,
   NoPermission,
-  LoadingOrError,
   SearchField,
   Table,
 } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import type { Claim } from "./claims.ts";
+import { t } from "./messages.ts";
 import { destroySessionCommand, releaseCommand, sessionName } from "./release.ts";
 import { useClaims } from "./use-claims.ts";
-import { t } from "./messages.ts";
 
 const rule = 'session_prefix "" { policy = "read" }';
 

@@ -5,11 +5,11 @@ import type { ListedJoinCode } from "../../../../core/catalog/model/join-code-re
 import { self } from "../base/agent.ts";
 import { requestJson } from "../base/api.ts";
 import { useLive } from "../base/live.ts";
+import { defineMessages, displayName, plural, shellQuote } from "../base/messages.ts";
 import { datacenter } from "../base/router.ts";
 import { durationText, hour, minute } from "../base/time.ts";
-import { plural, shellQuote, displayName, defineMessages } from "../base/messages.ts";
 import { explainError } from "../parts/notices.tsx";
-import { Button, SegmentedControl, closeDialog, CopyableLine, Dialog, HealthIcon } from "../parts/parts.ts";
+import { Button, CopyableLine, closeDialog, Dialog, HealthIcon, SegmentedControl } from "../parts/parts.ts";
 
 const t = defineMessages(
   {

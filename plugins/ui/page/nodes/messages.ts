@@ -1,4 +1,4 @@
-import { formatCount, defineMessages } from "../base/messages.ts";
+import { defineMessages, formatCount } from "../base/messages.ts";
 import { capitalize, spellNumber } from "../catalog/messages.ts";
 
 export const t = defineMessages(

@@ -1,16 +1,16 @@
-import { formatCount, displayName } from "../base/messages.ts";
-import { Card, DetailHead, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
+import { displayName, formatCount } from "../base/messages.ts";
+import { Card, DetailHead, metaProperties, type Property, PropertyList } from "../catalog/detail.tsx";
 import { Since } from "../catalog/health.tsx";
+import { useRecentHistory, useStateSince } from "../catalog/history.ts";
 import { InstanceTable } from "../catalog/instances.tsx";
 import { roleOf, useLeader, useNodeVersions } from "../catalog/members.ts";
-import { type Catalog, type Check, serfCheckId, healthOf, type Node } from "../catalog/model.ts";
-import { useRecentHistory, useStateSince } from "../catalog/history.ts";
-import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
+import { type Catalog, type Check, healthOf, type Node, serfCheckId } from "../catalog/model.ts";
+import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
 import { NodeLocksCard } from "../locks/locks-of.tsx";
 import { CommandButton, HealthIcon, UndoNotices } from "../parts/parts.ts";
-import { RoundTrips } from "./round-trips.tsx";
 import { t } from "./messages.ts";
+import { RoundTrips } from "./round-trips.tsx";
 
 const namedMax = 3;
 

@@ -2,8 +2,8 @@
 import { sameName } from "../../../../core/types/names.ts";
 import { isSameProduct, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
-import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
+import { displayName, formatCount } from "../base/messages.ts";
+import { href, isLocalDatacenter, navigate, route } from "../base/router.ts";
 import { NotInCatalog, WithCatalog } from "../catalog/detail.tsx";
 import { NameCell, StateCell } from "../catalog/health.tsx";
 import { Listing } from "../catalog/listing.tsx";
@@ -12,15 +12,15 @@ import {
   roleOf,
   useLeader,
   useNodesWithGossipFallback,
-  useRoundTrips,
   useNodeVersions,
+  useRoundTrips,
 } from "../catalog/members.ts";
+import { t as common } from "../catalog/messages.ts";
 import { type Catalog, compareVersions, type Node } from "../catalog/model.ts";
 import { commandsOf, removeCommand } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/messages.ts";
-import { SegmentedControl, CommandButton, Icon, Menu, openDialog } from "../parts/parts.ts";
-import { NodePage } from "./node.tsx";
+import { CommandButton, Icon, Menu, openDialog, SegmentedControl } from "../parts/parts.ts";
 import { t } from "./messages.ts";
+import { NodePage } from "./node.tsx";
 
 export function Page() {
   const [name] = route.value.rest;

@@ -1,15 +1,15 @@
 import { backupState, type SnapshotSchedule } from "../../rules/backup.ts";
 import type { ClusterHealth } from "../../rules/cluster.ts";
 import { useLive } from "../base/live.ts";
-import { isLocalDatacenter, href } from "../base/router.ts";
+import { displayName, formatCount } from "../base/messages.ts";
+import { href, isLocalDatacenter } from "../base/router.ts";
 import { durationText, now } from "../base/time.ts";
-import { formatCount, displayName } from "../base/messages.ts";
 import { Card, PropertyList } from "../catalog/detail.tsx";
-import { useNodesWithGossipFallback } from "../catalog/members.ts";
-import { type Catalog, countWithHealth } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
-import { healthByClusterState } from "../catalog/servers.ts";
+import { useNodesWithGossipFallback } from "../catalog/members.ts";
 import { t as common } from "../catalog/messages.ts";
+import { type Catalog, countWithHealth } from "../catalog/model.ts";
+import { healthByClusterState } from "../catalog/servers.ts";
 import { HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 

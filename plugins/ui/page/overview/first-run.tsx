@@ -1,7 +1,7 @@
 import { self } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
+import { displayName, shellQuote } from "../base/messages.ts";
 import { datacenter } from "../base/router.ts";
-import { shellQuote, displayName } from "../base/messages.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { useLeader } from "../catalog/members.ts";
 import type { Catalog, Service } from "../catalog/model.ts";

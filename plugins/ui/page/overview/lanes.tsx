@@ -1,17 +1,17 @@
 /** The health of services and nodes over time. The address holds the `range`, in minutes. */
 import { useMemo } from "preact/hooks";
 import { connectionState } from "../base/agent.ts";
+import { displayName } from "../base/messages.ts";
 import { href, route, setQuery } from "../base/router.ts";
 import { day, durationText, hoursAndMinutesText, minute, now, timeText } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
 import { Card } from "../catalog/detail.tsx";
-import { type Catalog, serfCheckId } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
-import type { TimeRange } from "../catalog/spans.ts";
 import { t as common } from "../catalog/messages.ts";
-import { SegmentedControl, healthLabels, Icon, HealthIcon } from "../parts/parts.ts";
-import { fittingTimeWindow, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
+import { type Catalog, serfCheckId } from "../catalog/model.ts";
+import type { TimeRange } from "../catalog/spans.ts";
+import { HealthIcon, healthLabels, Icon, SegmentedControl } from "../parts/parts.ts";
 import { t } from "./messages.ts";
+import { fittingTimeWindow, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
 
 const lanesMax = 8;
 const barsMax = 200;

@@ -4,8 +4,8 @@ import { agentLost } from "../base/agent.ts";
 import type { Command } from "../base/commands.ts";
 import { settings } from "../base/settings.ts";
 import { Icon } from "./marks.tsx";
-import { runAndNotifyOnError } from "./notices.tsx";
 import { t } from "./messages.ts";
+import { runAndNotifyOnError } from "./notices.tsx";
 
 interface ButtonProps {
   /** Any of: main, risk, bare, tiny, icon, slim, no-phone. */

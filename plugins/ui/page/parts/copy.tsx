@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { displayName } from "../base/messages.ts";
 import { Icon } from "./marks.tsx";
-import { runAndNotifyOnError, notify } from "./notices.tsx";
 import { t } from "./messages.ts";
+import { notify, runAndNotifyOnError } from "./notices.tsx";
 
 const checkTime = 2000;
 

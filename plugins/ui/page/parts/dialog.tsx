@@ -4,8 +4,8 @@ import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Button } from "./button.tsx";
 import { Icon } from "./marks.tsx";
-import { Notices } from "./notices.tsx";
 import { t } from "./messages.ts";
+import { Notices } from "./notices.tsx";
 
 const open = signal<VNode | undefined>(undefined);
 

@@ -1,6 +1,6 @@
 import type { CheckState, ServiceState } from "../../../../core/catalog/health/health.ts";
-import { timeText } from "../base/time.ts";
 import { defineMessages } from "../base/messages.ts";
+import { timeText } from "../base/time.ts";
 
 /** The names are those of the style sheet's classes. */
 export type Health = CheckState | ServiceState | "lost";

@@ -6,7 +6,7 @@ import { parsePermissionDenied } from "../base/denial.ts";
 import { refreshLiveQueries } from "../base/live.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
-import { type Health, Icon, HealthIcon } from "./marks.tsx";
+import { type Health, HealthIcon, Icon } from "./marks.tsx";
 import { t } from "./messages.ts";
 
 interface Notice {

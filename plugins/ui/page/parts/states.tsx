@@ -3,13 +3,13 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { parsePermissionDenied } from "../base/denial.ts";
 import { type LiveResult, useLive } from "../base/live.ts";
-import { minute } from "../base/time.ts";
 import { href, setQuery } from "../base/router.ts";
+import { minute } from "../base/time.ts";
 import { Button } from "./button.tsx";
 import { CopyableLine } from "./copy.tsx";
 import { Icon } from "./marks.tsx";
-import { NoticeErrorDetails, explainError } from "./notices.tsx";
 import { t } from "./messages.ts";
+import { explainError, NoticeErrorDetails } from "./notices.tsx";
 
 const loadingDelay = 300;
 

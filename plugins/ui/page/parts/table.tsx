@@ -4,9 +4,9 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
-import { saveHistoryState, route, setQuery } from "../base/router.ts";
-import { isHoveredOrFocused, useStableOrder } from "./steady.ts";
+import { route, saveHistoryState, setQuery } from "../base/router.ts";
 import { t } from "./messages.ts";
+import { isHoveredOrFocused, useStableOrder } from "./steady.ts";
 
 export interface Column {
   readonly label: string;

@@ -1,11 +1,11 @@
 import { pageConfig, rootUrl } from "../base/base.ts";
 import { useLive } from "../base/live.ts";
-import { isLocalDatacenter, datacenter, queryText } from "../base/router.ts";
-import { shellQuote, displayName } from "../base/messages.ts";
-import { Card, type Property, PropertyList, metaProperties } from "../catalog/detail.tsx";
-import { isInDns, groupBy, type Instance, type Service } from "../catalog/model.ts";
-import { dnsName, shortNameList } from "../catalog/repairs.tsx";
+import { displayName, shellQuote } from "../base/messages.ts";
+import { datacenter, isLocalDatacenter, queryText } from "../base/router.ts";
+import { Card, metaProperties, type Property, PropertyList } from "../catalog/detail.tsx";
 import { t as common } from "../catalog/messages.ts";
+import { groupBy, type Instance, isInDns, type Service } from "../catalog/model.ts";
+import { dnsName, shortNameList } from "../catalog/repairs.tsx";
 import { Button, CopyableLine, copyText, Failure, Loading } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 

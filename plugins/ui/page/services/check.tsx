@@ -1,11 +1,11 @@
 import { awaitsFirstResult } from "../../../../core/catalog/health/health.ts";
 import { useLive } from "../base/live.ts";
+import { displayName, shellQuote } from "../base/messages.ts";
 import { durationText, now } from "../base/time.ts";
-import { shellQuote, displayName } from "../base/messages.ts";
+import { t as common } from "../catalog/messages.ts";
 import { type Check, healthOf, type Instance } from "../catalog/model.ts";
 import { checkRunApiPath } from "../catalog/owner.ts";
 import { runCheckCommand } from "../catalog/repairs.tsx";
-import { t as common } from "../catalog/messages.ts";
 import { Button, CommandButton, copyText, HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 

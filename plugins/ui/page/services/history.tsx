@@ -2,11 +2,11 @@ import { useMemo } from "preact/hooks";
 import { href } from "../base/router.ts";
 import { day, durationText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
-import { groupBy, type Instance, isUnhealthy, type Service } from "../catalog/model.ts";
 import { type RecentHistory, useChanges } from "../catalog/history.ts";
 import { t as common } from "../catalog/messages.ts";
-import { EventGroupRow } from "../events/line.tsx";
+import { groupBy, type Instance, isUnhealthy, type Service } from "../catalog/model.ts";
 import { type EventGroup, eventGroupsOf } from "../events/event-groups.ts";
+import { EventGroupRow } from "../events/line.tsx";
 import { t } from "./messages.ts";
 
 const leadUpMax = 6;

@@ -1,17 +1,17 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useRowCommands } from "../base/commands.ts";
-import { href, navigate, route, setQuery } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { href, navigate, route, setQuery } from "../base/router.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { HealthTimeline, HealthWithSince } from "../catalog/health.tsx";
-import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
-import { isInDns, hostPortOf, serfCheckId, healthOf, type Instance, type Service, severity } from "../catalog/model.ts";
 import type { RecentHistory } from "../catalog/history.ts";
+import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
+import { t as common } from "../catalog/messages.ts";
+import { healthOf, hostPortOf, type Instance, isInDns, type Service, serfCheckId, severity } from "../catalog/model.ts";
 import { commandsOf } from "../catalog/repairs.tsx";
 import { leadingFiltersPattern, matcher } from "../catalog/search.ts";
-import { t as common } from "../catalog/messages.ts";
 import { HealthIcon, SearchField } from "../parts/parts.ts";
-import { isHoveredOrFocused, useStableOrder, useRowNavigation } from "../parts/steady.ts";
+import { isHoveredOrFocused, useRowNavigation, useStableOrder } from "../parts/steady.ts";
 import { CheckCard } from "./check.tsx";
 import { t } from "./messages.ts";
 

@@ -2,31 +2,31 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { apiExtensionSupport } from "../base/agent.ts";
 import { pageConfig } from "../base/base.ts";
+import { formatCount } from "../base/messages.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now } from "../base/time.ts";
-import { formatCount } from "../base/messages.ts";
 import { DetailHead } from "../catalog/detail.tsx";
 import { Since, Tags } from "../catalog/health.tsx";
+import { useRecentHistory, useStateSince } from "../catalog/history.ts";
+import { t as common } from "../catalog/messages.ts";
 import {
-  isInDns,
   type Catalog,
-  underlyingStateOf,
   countWithHealth,
   healthyCountOf,
+  isInDns,
   isUnhealthy,
   nodeScopedKey,
   type Service,
+  underlyingStateOf,
 } from "../catalog/model.ts";
-import { useRecentHistory, useStateSince } from "../catalog/history.ts";
-import { t as common } from "../catalog/messages.ts";
+import { dismissCommand } from "../catalog/repairs.tsx";
 import { CommandButton, Failure, healthLabels, Icon, Loading, Tabs, UndoNotices } from "../parts/parts.ts";
-import { ServiceInfoSidebar, ServiceJsonView, Metadata } from "./aside.tsx";
+import { Metadata, ServiceInfoSidebar, ServiceJsonView } from "./aside.tsx";
 import { History, PrecedingEvents } from "./history.tsx";
 import { Instances } from "./instances.tsx";
 import { expandLinkTemplate } from "./link-address.ts";
 import { t } from "./messages.ts";
-import { dismissCommand } from "../catalog/repairs.tsx";
 
 const consulTabs = new Map([
   ["tags", "metadata"],

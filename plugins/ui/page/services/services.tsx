@@ -6,20 +6,21 @@
  *   history.tsx               the changes that led up to a failure
  *   aside.tsx                 DNS names and metadata
  */
-import { sameName } from "../../../../core/types/names.ts";
-import { useCommands } from "../base/commands.ts";
-import { isLocalDatacenter, href, navigate, route } from "../base/router.ts";
-import { formatCount, displayName } from "../base/messages.ts";
-import { NotInCatalog, isWebAddress, WithCatalog } from "../catalog/detail.tsx";
-import { NameCell, InstanceDots, HealthTimeline, StateCell, Tags } from "../catalog/health.tsx";
-import { Listing } from "../catalog/listing.tsx";
-import { isInDns, type Catalog, type Service } from "../catalog/model.ts";
-import { useRecentHistory } from "../catalog/history.ts";
-import { t as common } from "../catalog/messages.ts";
-import { Button, closeDialog, CommandButton, Dialog, openDialog } from "../parts/parts.ts";
+
 import { useState } from "preact/hooks";
+import { sameName } from "../../../../core/types/names.ts";
 import { self } from "../base/agent.ts";
 import { requestJson } from "../base/api.ts";
+import { useCommands } from "../base/commands.ts";
+import { displayName, formatCount } from "../base/messages.ts";
+import { href, isLocalDatacenter, navigate, route } from "../base/router.ts";
+import { isWebAddress, NotInCatalog, WithCatalog } from "../catalog/detail.tsx";
+import { HealthTimeline, InstanceDots, NameCell, StateCell, Tags } from "../catalog/health.tsx";
+import { useRecentHistory } from "../catalog/history.ts";
+import { Listing } from "../catalog/listing.tsx";
+import { t as common } from "../catalog/messages.ts";
+import { type Catalog, isInDns, type Service } from "../catalog/model.ts";
+import { Button, CommandButton, closeDialog, Dialog, openDialog } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 import { ServicePage } from "./service.tsx";
 

@@ -7,11 +7,11 @@
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { agentVersionText, self } from "../base/agent.ts";
-import { isTokenSaved, settings } from "../base/settings.ts";
 import { displayName } from "../base/messages.ts";
+import { isTokenSaved, settings } from "../base/settings.ts";
+import { moveFocusByArrowKey } from "../parts/choice.tsx";
 import { SegmentedControl } from "../parts/parts.ts";
 import { ServiceLinksEditor } from "./links.tsx";
-import { moveFocusByArrowKey } from "../parts/choice.tsx";
 import { t } from "./messages.ts";
 import { Token } from "./token.tsx";
 

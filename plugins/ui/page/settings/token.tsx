@@ -1,12 +1,12 @@
 import { useLive } from "../base/live.ts";
+import { displayName } from "../base/messages.ts";
 import { href } from "../base/router.ts";
 import { settings, signOut } from "../base/settings.ts";
 import { minute } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
-import { Button, Icon } from "../parts/parts.ts";
-import { type Permission, permissionsMax, useMissingPermissions } from "../sign-in/access.ts";
 import { readBounded } from "../kv/store/bounded.ts";
 import { callWorker } from "../kv/worker/client.ts";
+import { Button, Icon } from "../parts/parts.ts";
+import { type Permission, permissionsMax, useMissingPermissions } from "../sign-in/access.ts";
 import { t } from "./messages.ts";
 
 /** Each action needs this access to all of these resources. */

@@ -1,8 +1,8 @@
 import { Fragment } from "preact";
 import { defineMessages } from "../base/messages.ts";
 import { Button, closeDialog, Dialog } from "../parts/parts.ts";
-import { sections } from "./pages.ts";
 import { pageNames } from "./messages.ts";
+import { sections } from "./pages.ts";
 
 const t = defineMessages(
   {

@@ -1,9 +1,9 @@
 import type { ComponentChildren } from "preact";
-import { connectionState, agentVersionText, self, reconnectNow } from "../base/agent.ts";
+import { agentVersionText, connectionState, reconnectNow, self } from "../base/agent.ts";
+import { displayName } from "../base/messages.ts";
 import { datacenter, href, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { durationText, now, timeText } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
 import { useClusterHealth } from "../catalog/members.ts";
 import { clusterHealthExplanation } from "../catalog/servers.ts";
 import { Button, type Health, HealthIcon } from "../parts/parts.ts";

@@ -1,21 +1,21 @@
 /** The entries of the palette. "@" asks for nodes only, "/" for keys, ">" for actions. */
 import { apiExtensionSupport } from "../base/agent.ts";
 import { type Command, isAllowed } from "../base/commands.ts";
+import { displayName } from "../base/messages.ts";
 import { href } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { timeText } from "../base/time.ts";
-import { displayName } from "../base/messages.ts";
 import { hrefOf, useCatalog } from "../catalog/catalog.ts";
-import { underlyingStateOf, isUnhealthy, type Node, type Service } from "../catalog/model.ts";
 import { useStateSince } from "../catalog/history.ts";
-import { dnsName, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
 import { t as common } from "../catalog/messages.ts";
+import { isUnhealthy, type Node, type Service, underlyingStateOf } from "../catalog/model.ts";
+import { dnsName, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
 import { keyHref } from "../kv/address.ts";
 import { ancestorFolders } from "../kv/store/pairs.ts";
 import { useKeyNameSearch } from "../kv/worker/names.ts";
 import { copyText, type Health, healthLabels } from "../parts/parts.ts";
+import { pageNames, switchLanguage, paletteMessages as t } from "./messages.ts";
 import { recentDestinations } from "./tab.tsx";
-import { pageNames, paletteMessages as t, switchLanguage } from "./messages.ts";
 
 interface Destination {
   readonly label: string;

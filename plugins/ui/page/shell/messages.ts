@@ -1,5 +1,5 @@
-import { settings } from "../base/settings.ts";
 import { defineMessages } from "../base/messages.ts";
+import { settings } from "../base/settings.ts";
 
 export const pageNames = defineMessages<Record<string, string>>(
   {

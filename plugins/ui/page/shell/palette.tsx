@@ -2,7 +2,7 @@
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type Command, registeredCommands } from "../base/commands.ts";
 import { navigate } from "../base/router.ts";
-import { runAndNotifyOnError, closeDialog, Icon, HealthIcon, Modal, openDialog } from "../parts/parts.ts";
+import { closeDialog, HealthIcon, Icon, Modal, openDialog, runAndNotifyOnError } from "../parts/parts.ts";
 import { type PaletteEntry, usePaletteEntries } from "./entries.ts";
 import { paletteMessages as t } from "./messages.ts";
 

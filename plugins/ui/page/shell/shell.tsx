@@ -10,21 +10,21 @@
 import { signal, useSignalEffect } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useErrorBoundary, useLayoutEffect } from "preact/hooks";
-import { isTokenRejected, cacheScope } from "../base/agent.ts";
+import { cacheScope, isTokenRejected } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
 import { registeredCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { datacenter, href, navigate, route } from "../base/router.ts";
 import { settings } from "../base/settings.ts";
 import { useCatalog } from "../catalog/catalog.ts";
-import { runAndNotifyOnError, Button, closeDialog, Failure, Loading, ActiveDialogOrNotices, openDialog } from "../parts/parts.ts";
+import { ActiveDialogOrNotices, Button, closeDialog, Failure, Loading, openDialog, runAndNotifyOnError } from "../parts/parts.ts";
 import { ShortcutsDialog } from "./all-keys.tsx";
 import { ConnectionBanner } from "./contact.tsx";
+import { t } from "./messages.ts";
 import { pages, sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
 import { BottomNavBar, SideBar } from "./side-bar.tsx";
 import { BrowserTabStatus } from "./tab.tsx";
-import { t } from "./messages.ts";
 
 export function Shell() {
   const { page } = route.value;

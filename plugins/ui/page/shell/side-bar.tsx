@@ -3,11 +3,11 @@ import { datacenter, href, navigate, route } from "../base/router.ts";
 import { minute } from "../base/time.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { countWithHealth } from "../catalog/model.ts";
-import { Icon, Logo, HealthIcon, Menu } from "../parts/parts.ts";
+import { HealthIcon, Icon, Logo, Menu } from "../parts/parts.ts";
 import { ConnectionIndicator } from "./contact.tsx";
+import { pageNames, t } from "./messages.ts";
 import { sections } from "./pages.ts";
 import { openPalette } from "./palette.tsx";
-import { pageNames, t } from "./messages.ts";
 
 const names = sections.map(([name]) => name);
 const dockedMax = 4;

@@ -2,8 +2,8 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { connectionState } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
-import { route } from "../base/router.ts";
 import { displayName } from "../base/messages.ts";
+import { route } from "../base/router.ts";
 import { useCatalog } from "../catalog/catalog.ts";
 import { countWithHealth } from "../catalog/model.ts";
 import { healthLabels } from "../parts/parts.ts";

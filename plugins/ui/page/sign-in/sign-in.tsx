@@ -2,10 +2,10 @@
 import { batch } from "@preact/signals";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { request } from "../base/api.ts";
+import { defineMessages } from "../base/messages.ts";
 import { datacenter, href, navigate } from "../base/router.ts";
 import { canStaySignedIn, signIn } from "../base/settings.ts";
-import { defineMessages } from "../base/messages.ts";
-import { Button, CopyableLine, Logo, HealthIcon } from "../parts/parts.ts";
+import { Button, CopyableLine, HealthIcon, Logo } from "../parts/parts.ts";
 
 const tokenLength = 36;
 

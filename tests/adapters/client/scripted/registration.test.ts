@@ -2,12 +2,12 @@
 import type { RegistrationOptions } from "../../../../adapters/client/client.ts";
 import { createClientParts } from "../../../../adapters/client/create.ts";
 import { processTag } from "../../../../adapters/client/definition.ts";
+import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
 import type { Platform } from "../../../../adapters/client/platform.ts";
 import { singleton } from "../../../../adapters/client/singleton.ts";
 import { assert } from "../../../support/harness.ts";
 import { FakeAgent, silence, status } from "../fake-agent.ts";
 import { durationOf, itInVirtualTime, now, pendingTimers, sleep } from "./virtual-time.ts";
-import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
 
 /** In the network "here", a living process has the loopback port 1, and this one gets 9. */
 function start(address = ["a"], network = "here") {

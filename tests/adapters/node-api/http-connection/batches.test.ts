@@ -2,12 +2,12 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { createClock } from "../../../../adapters/node-api/clock.ts";
-import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
-import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
-import { type SharedServerContext, HttpConnection } from "../../../../adapters/node-api/http-connection/http-connection.ts";
+import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { RequestQueue } from "../../../../adapters/node-api/http-connection/request-queue.ts";
+import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { SharedTurns } from "../../../../core/time/turns.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
+import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
 import { turnMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 

@@ -1,7 +1,7 @@
-import { fc } from "../../../support/property.ts";
 import { readHead } from "../../../../adapters/node-api/http-connection/grammar.ts";
 import { headerIn, type RequestHead } from "../../../../adapters/node-api/http-connection/head.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 
 const read = (text: string) => readHead(Buffer.from(text, "latin1"), 0, 8192);
 

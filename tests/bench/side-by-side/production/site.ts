@@ -1,6 +1,7 @@
 /** Starts agents with TLS, gossip encryption and ACLs, each on a loopback address of its own. */
-import { randomBytes, randomInt } from "node:crypto";
+
 import { execFileSync } from "node:child_process";
+import { randomBytes, randomInt } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import type { AddressInfo, Server } from "node:net";

@@ -14,7 +14,7 @@ import {
 } from "./catalog.ts";
 import type { Deployment } from "./deployment.ts";
 import { Resolver } from "./dns.ts";
-import { type Reply, call } from "./http.ts";
+import { call, type Reply } from "./http.ts";
 import { figure, sum } from "./meters.ts";
 
 /** A prime, so that successive changes are spread over the whole catalog. */

@@ -1,4 +1,4 @@
-import { CatalogResolver, type CatalogFreshness } from "../../../../core/agent/acl/catalog-resolver.ts";
+import { type CatalogFreshness, CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { messageOf, noLeader } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

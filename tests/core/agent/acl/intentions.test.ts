@@ -1,12 +1,12 @@
-import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, encode } from "../../../../core/codec/msgpack.ts";
-import { findDecidingIntention, createIntentionEnd } from "../../../../core/connect/intentions.ts";
+import { createIntentionEnd, findDecidingIntention } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { deepEqual } from "../../../../core/types/same.ts";
 import { intentionsPerDestinationMax } from "../../../../core/types/work-limits.ts";
+import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putIntention } from "../../../support/routing-records.ts";
 import { settle } from "../../../support/virtual-clock.ts";

@@ -1,10 +1,12 @@
 /** Tokens between agents: at the server port, on the way to the leader, and in repairs. */
-import { isMap } from "../../../../core/codec/msgpack.ts";
+
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
+import { isMap } from "../../../../core/codec/msgpack.ts";
 import { permissionsForMethod } from "../../../../core/endpoints/dispatch/needs.ts";
+import { unsupportedHandlers } from "../../../../core/endpoints/endpoints.ts";
 import { rpcMethods } from "../../../../core/plugin/server.ts";
 import { type Address, formatAddress } from "../../../../core/ports/net.ts";
 import { RpcClient } from "../../../../core/rpc/client.ts";
@@ -15,7 +17,6 @@ import { createAgent, createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { waitLimit } from "../../../support/wait-limit.ts";
 import { servedCatalog } from "../../endpoints/rpc-pair.ts";
-import { unsupportedHandlers } from "../../../../core/endpoints/endpoints.ts";
 
 const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 const denied = { code: "permission-denied" };

@@ -1,7 +1,7 @@
 /** Guarded reads and writes against a model that decides and filters row by row. */
 import { isDeepStrictEqual } from "node:util";
 import type { Change, RetentionHorizon } from "../../../../core/catalog/model/changes.ts";
-import type { QueryResults, Query, QueryKind } from "../../../../core/catalog/model/queries.ts";
+import type { Query, QueryKind, QueryResults } from "../../../../core/catalog/model/queries.ts";
 import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
@@ -9,7 +9,7 @@ import { checkFields, registration, serviceFields } from "../../../support/regis
 import { settle } from "../../../support/virtual-clock.ts";
 import { fillCatalog } from "../../catalog/long-catalog.ts";
 import { anyCommand, sessionIds } from "../../catalog/random-commands.ts";
-import { kvOp, Fixture, set, waitMillis } from "./fixture.ts";
+import { Fixture, kvOp, set, waitMillis } from "./fixture.ts";
 
 const nodeNames = ["", "n", "n1", "n2", "N2"];
 const names = { key: ["", "a", "a/", "a/b", "b"], node: nodeNames, session: nodeNames, service: ["", "w", "web", "db", "proxy"] };

@@ -13,8 +13,8 @@ import { settle } from "../../../support/virtual-clock.ts";
 import {
   checkOp,
   createSession,
-  deregistration,
   deleteTree,
+  deregistration,
   Fixture,
   kvOp,
   nodeOp,

@@ -1,10 +1,10 @@
-import { entryKinds } from "../../../../core/connect/entry-schema.ts";
-import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
-import { tableReplicator } from "../../../../plugins/connect/table-copy.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { requireVisible } from "../../../../core/catalog/model/connect-records.ts";
+import { entryKinds } from "../../../../core/connect/entry-schema.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
+import { tableReplicator } from "../../../../plugins/connect/table-copy.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
 import { Fixture } from "./fixture.ts";

@@ -7,11 +7,11 @@ import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
 import { decodeEvents, type SubscriptionEvents } from "../../../../core/endpoints/subscribe.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { noLag } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle } from "../../../support/virtual-clock.ts";
 import { register } from "../../catalog/random-commands.ts";
 import { Fixture } from "./fixture.ts";
-import { noLag } from "../../../support/current-server.ts";
 
 /** "web" runs on the nodes "open" and "secret". The token "t" sees only the first. */
 async function subscribed({ isStuck = false } = {}) {

@@ -1,15 +1,15 @@
-import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
-import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
-import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
+import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts";
+import type { Query } from "../../../../core/catalog/model/queries.ts";
+import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { singleTurnAclRulesLengthMax } from "../../../../core/types/work-limits.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
+import { singleTurnAclRulesLengthMax } from "../../../../core/types/work-limits.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";
-import { crypto, kvOp, deleteTree, Fixture, set } from "./fixture.ts";
+import { crypto, deleteTree, Fixture, kvOp, set } from "./fixture.ts";
 
 const id = "10de0000-0000-0000-0000-000000000000";
 const asT = { token: "t", consistency: "default" } as const;

@@ -5,27 +5,27 @@
  */
 import { Bootstrap, type BootstrapOptions } from "../../../../core/agent/bootstrap/bootstrap.ts";
 import {
-  handleLeaderClaim,
-  handleBootstrapMessage,
   type BootstrapHandlerContext,
+  handleBootstrapMessage,
+  handleLeaderClaim,
 } from "../../../../core/agent/bootstrap/member.ts";
 import {
   type Attempt,
-  compareBallots,
-  type BootstrapResponse,
   type BootstrapMessage,
-  readBootstrapResponse,
+  type BootstrapResponse,
+  compareBallots,
   readBootstrapMessage,
+  readBootstrapResponse,
 } from "../../../../core/agent/bootstrap/messages.ts";
 import {
+  type BootstrapRecord,
   decodeRecord,
   emptyRecord,
   encodeRecord,
   recordFileName,
-  type BootstrapRecord,
 } from "../../../../core/agent/bootstrap/record.ts";
-import { encode, tryDecode } from "../../../../core/codec/cbor.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
+import { encode, tryDecode } from "../../../../core/codec/cbor.ts";
 import type { FileStore } from "../../../../core/ports/storage.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";

@@ -1,18 +1,19 @@
 /** A ChecksDriver in virtual time, whose ports record their calls. */
+
+import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
+import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
-import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
-import type { ProcessCommand, ProcessResult, HttpClientRequest, HttpClientResponse, Logger } from "../../../../core/ports/mod.ts";
+import type { HttpClientRequest, HttpClientResponse, Logger, ProcessCommand, ProcessResult } from "../../../../core/ports/mod.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { type Bytes, utf8 } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
+import { FakeStream } from "../../../plugins/dns/fake-network.ts";
 import { assert } from "../../../support/harness.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
-import { FakeStream } from "../../../plugins/dns/fake-network.ts";
 import { noCheck } from "./script.ts";
-import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 const namedPorts: Readonly<Record<string, number>> = { "pop3/tcp": 110, "domain/udp": 53 };
 

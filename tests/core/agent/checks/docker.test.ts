@@ -1,6 +1,7 @@
 /** Checks inside containers, against a daemon that answers as Docker does. */
-import { runDocker } from "../../../../core/agent/checks/docker.ts";
+
 import type { CheckOutcome } from "../../../../core/agent/checks/checks.ts";
+import { runDocker } from "../../../../core/agent/checks/docker.ts";
 import type { HttpClientRequest } from "../../../../core/ports/mod.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";

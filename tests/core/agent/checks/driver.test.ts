@@ -1,13 +1,13 @@
+import type { LocalService } from "../../../../core/api/local.ts";
 import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
-import type { LocalService } from "../../../../core/api/local.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
-import { noCheck } from "./script.ts";
 import { Bench, exited, response } from "./bench.ts";
+import { noCheck } from "./script.ts";
 
 describe("an HTTP check", () => {
   const url = "http://127.0.0.1:80/health";

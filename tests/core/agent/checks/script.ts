@@ -14,12 +14,13 @@
  *
  * There is no randomness in these tests: a check first runs half an interval after it was added.
  */
+
+import { ChecksMachine, type ChecksMachineInput } from "../../../../core/agent/checks/checks.ts";
+import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import type { CheckStatus } from "../../../../core/catalog/model/records.ts";
 import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { formatDuration, parseDuration } from "../../../../core/go/duration.ts";
-import { planCheck } from "../../../../core/agent/checks/plan.ts";
-import { type ChecksMachineInput, ChecksMachine } from "../../../../core/agent/checks/checks.ts";
 import { stepTrapped } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 

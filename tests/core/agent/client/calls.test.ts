@@ -4,9 +4,9 @@ import type { Logger } from "../../../../core/ports/mod.ts";
 import type { RpcClient } from "../../../../core/rpc/client.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
+import { noServerMonitor } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
-import { noServerMonitor } from "../../../support/current-server.ts";
 
 const second = 1000;
 

@@ -2,10 +2,11 @@
  * Materialized views and one server's handlers. tests/simulations/views.test.ts adds faults and
  * ACLs.
  */
-import { disabledAclApi } from "../../../../core/api/acl.ts";
-import type { Consistency, CachedResult } from "../../../../core/api/store.ts";
+
 import { HealthViews, type HealthViewsOptions } from "../../../../core/agent/client/health-views.ts";
 import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
+import { disabledAclApi } from "../../../../core/api/acl.ts";
+import type { CachedResult, Consistency } from "../../../../core/api/store.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../../core/catalog/model/queries.ts";
@@ -13,18 +14,18 @@ import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
+import { parseEntry } from "../../../../core/connect/entry-rules.ts";
 import { argsOf } from "../../../../core/endpoints/dispatch/method.ts";
 import { encodeCheckServiceNode } from "../../../../core/endpoints/wire/records.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noLag } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { anyCommand, anyGatewayCommand, register } from "../../catalog/random-commands.ts";
-import { parseEntry } from "../../../../core/connect/entry-rules.ts";
-import { CacheBudget } from "../../../../core/types/cache-budget.ts";
-import { noLag } from "../../../support/current-server.ts";
 
 type Query = Partial<QueryOf<"checkedInstances">>;
 type Result = CachedResult<{ readonly instances: readonly CheckServiceNode[] }>;

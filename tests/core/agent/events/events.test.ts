@@ -1,18 +1,18 @@
-import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fc } from "../../../support/property.ts";
 import { Events, type FireEventOptions } from "../../../../core/agent/events/events.ts";
 import { decodeUserEvent, encodeUserEvent } from "../../../../core/agent/events/payload.ts";
-import { Malformed } from "../../../../core/codec/msgpack.ts";
-import type { AgentConfig } from "../../../../core/config/config.ts";
 import type { EventToFire, UserEvent } from "../../../../core/api/events.ts";
 import type { LocalService } from "../../../../core/api/local.ts";
+import { Malformed } from "../../../../core/codec/msgpack.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import type { Crypto, Logger } from "../../../../core/ports/mod.ts";
 import { fromHex, text, toHex, utf8 } from "../../../../core/types/bytes.ts";
 import type { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 import { root } from "../../../support/system.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 interface Sent {
   readonly name: string;

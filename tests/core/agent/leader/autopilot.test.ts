@@ -1,9 +1,9 @@
 /** Which servers a leader adds and removes: what it sees, and what it decides. */
 import {
-  mayJoinCluster,
-  removableDeadServers,
   hasQuorumWithout,
+  mayJoinCluster,
   nextRaftConfigChange,
+  removableDeadServers,
 } from "../../../../core/agent/leader/autopilot.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { members, servers } from "../described.ts";

@@ -2,27 +2,28 @@
  * How the health of servers is judged, what operators see of it, and that hostile answers do no
  * harm.
  */
-import { fc } from "../../../support/property.ts";
+
 import { type AutopilotHealthInput, ClusterHealthMonitor, computeClusterHealth } from "../../../../core/agent/leader/health.ts";
+import type { ClusterApi, Member } from "../../../../core/api/cluster.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
 import type { AutopilotSettings } from "../../../../core/catalog/model/records.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
-import { decode as unpack, type Encodable, encode as pack, Malformed } from "../../../../core/codec/msgpack.ts";
-import type { ClusterApi, Member } from "../../../../core/api/cluster.ts";
-import type { RpcCall } from "../../../../core/rpc/server.ts";
+import { type Encodable, Malformed, encode as pack, decode as unpack } from "../../../../core/codec/msgpack.ts";
 import {
   decodeAutopilot,
   decodeClusterHealth,
   encodeAutopilot,
   encodeClusterHealth,
 } from "../../../../core/endpoints/autopilot.ts";
+import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import type { RpcCall } from "../../../../core/rpc/server.ts";
 import { fromHex, toHex } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
 
 const settings: AutopilotSettings = {
   cleanupDeadServers: true,

@@ -3,8 +3,8 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { registration } from "../../../support/registration.ts";
 import { createLeader } from "../../../support/leader.ts";
+import { registration } from "../../../support/registration.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 function world() {

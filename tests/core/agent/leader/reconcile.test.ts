@@ -1,14 +1,14 @@
 /** How a leader registers the members in the catalog. */
 import { Reconciliation } from "../../../../core/agent/leader/reconcile.ts";
+import type { Member } from "../../../../core/api/cluster.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
-import type { Member } from "../../../../core/api/cluster.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { registration, serviceFields } from "../../../support/registration.ts";
-import { silent } from "../../../support/raft-driver.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { silent } from "../../../support/raft-driver.ts";
+import { registration, serviceFields } from "../../../support/registration.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 function world(lan?: Pool) {
   const clock = new VirtualClock();

@@ -5,14 +5,14 @@
 import { SessionExpiry, SessionTimers } from "../../../../core/agent/leader/sessions.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
+import type { Clock } from "../../../../core/ports/clock.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { emptyBytes } from "../../../../core/types/bytes.ts";
-import type { Clock } from "../../../../core/ports/clock.ts";
 import { AgentError, noLeader } from "../../../../core/types/errors.ts";
 import { World } from "../../../simulator/world.ts";
-import { silent } from "../../../support/raft-driver.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { memoryAlarms } from "../../../support/memory-alarms.ts";
+import { silent } from "../../../support/raft-driver.ts";
 import { registration, sessionFields } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 import { loggerInto } from "../local/fixture.ts";

@@ -1,6 +1,7 @@
 /** How often an agent sends its coordinate. */
-import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
+
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
+import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";

@@ -6,10 +6,10 @@ import type { AgentConfig } from "../../../../core/config/config.ts";
 import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { ServiceDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
-import { noCheck } from "../checks/script.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noCheck } from "../checks/script.ts";
 
 const web: ServiceDefinition = {
   kind: "",

@@ -1,9 +1,9 @@
-import { fc } from "../../../support/property.ts";
 import { MemoryFileStore } from "../../../../adapters/shared/memory.ts";
 import { openKeyrings } from "../../../../core/agent/members/keyring-files.ts";
-import { toBase64, text, utf8 } from "../../../../core/types/bytes.ts";
+import { text, toBase64, utf8 } from "../../../../core/types/bytes.ts";
 import { messageOf } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 import { recordingLogger } from "../../endpoints/rpc-pair.ts";
 
 const first = "tbLJg26ZJyJ9pK3qhc9jig==";

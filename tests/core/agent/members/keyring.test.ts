@@ -2,27 +2,28 @@
  * The keys of two datacenters in virtual time. There is one WAN pool, and each datacenter has a LAN
  * pool. One of those has a client.
  */
-import { fc } from "../../../support/property.ts";
+
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { KeyringOperations } from "../../../../core/agent/members/keyring.ts";
-import {
-  decodeKeyringResponses,
-  decodeKeyringRequest,
-  encodeKeyringResponses,
-  encodeKeyringRequest,
-  keyringHandlers,
-} from "../../../../core/endpoints/keyring.ts";
+import { disabledAclApi } from "../../../../core/api/acl.ts";
+import type { KeyringRequest, KeyringResponse } from "../../../../core/api/keyring.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode, Malformed } from "../../../../core/codec/msgpack.ts";
-import type { KeyringResponse, KeyringRequest } from "../../../../core/api/keyring.ts";
+import {
+  decodeKeyringRequest,
+  decodeKeyringResponses,
+  encodeKeyringRequest,
+  encodeKeyringResponses,
+  keyringHandlers,
+} from "../../../../core/endpoints/keyring.ts";
 import { createPool, type Pool } from "../../../../core/serf/pool.ts";
 import { Keyring } from "../../../../core/swim/keyring.ts";
 import { toBase64 } from "../../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";
 import { platformCrypto } from "../../swim/support.ts";
-import { disabledAclApi } from "../../../../core/api/acl.ts";
 
 const key = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
 const silent = { log() {}, enabled: () => false, child: () => silent };

@@ -1,5 +1,5 @@
 /** Which members may be in a pool, and which of them are servers. */
-import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason, serverOf } from "../../../../core/agent/members/servers.ts";
+import { cidrAndReconnectConfig, lanRejectReason, serverOf, wanRejectReason } from "../../../../core/agent/members/servers.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { member, members } from "../described.ts";
 

@@ -2,19 +2,20 @@
  * How a server reaches other datacenters: which server it asks, the errors if nobody answers, and
  * the distances.
  */
+
+import { ClientRpcStack } from "../../../../core/agent/client/servers.ts";
 import { DatacenterRouter } from "../../../../core/agent/server/datacenters.ts";
+import type { Member } from "../../../../core/api/cluster.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
-import type { Coordinate } from "../../../../core/types/coordinate.ts";
-import type { Member } from "../../../../core/api/cluster.ts";
+import { leaderCall } from "../../../../core/endpoints/status.ts";
+import type { RpcServer } from "../../../../core/rpc/server.ts";
 import type { MemberEventKind } from "../../../../core/serf/members.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
-import type { RpcServer } from "../../../../core/rpc/server.ts";
+import type { Coordinate } from "../../../../core/types/coordinate.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 import { recordingLogger, type ServedCatalog, servedCatalog, startServer, testConfig } from "../../endpoints/rpc-pair.ts";
-import { leaderCall } from "../../../../core/endpoints/status.ts";
-import { ClientRpcStack } from "../../../../core/agent/client/servers.ts";
 
 /** Returns the server "b1" of dc2, at 10.0.2.1, for the name "b1.dc2". */
 function member(name: string, status: Member["status"] = "alive", tags: Readonly<Record<string, string>> = {}): Member {

@@ -1,11 +1,11 @@
 import { decodeCommand, encodeCommand, StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
-import type { Command } from "../../../../core/catalog/model/commands.ts";
-import { concat, toHex } from "../../../../core/types/bytes.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { entryCommand, entryPiece } from "../../../../core/raft/messages.ts";
 import { splitIntoPieces } from "../../../../core/raft/pieces.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
+import { concat, toHex } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 const write: Command = { kind: "kv", op: { op: "set", key: "a", value: Uint8Array.of(255), flags: 0 }, now: 1.8e12 };
 const put = (key: string, flags: number | bigint = 0): Command => ({

@@ -1,4 +1,4 @@
-import { type GaugesOptions, createServerGaugeEmitter } from "../../../../core/agent/server/gauges.ts";
+import { createServerGaugeEmitter, type GaugesOptions } from "../../../../core/agent/server/gauges.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("the gauges of a server", () => {

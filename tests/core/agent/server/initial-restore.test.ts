@@ -1,8 +1,9 @@
 /** The first leader, if it has no snapshot itself, or if the servers have different ones. */
+
+import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 
 function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRestore {
   const raft = { readIndex: async () => 0, whenApplied: async () => {}, servers: () => [] };

@@ -4,9 +4,9 @@ import { leaveRejectReason } from "../../../../core/agent/server/leave.ts";
 import type { MembershipChange } from "../../../../core/raft/messages.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { members, servers } from "../described.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { members, servers } from "../described.ts";
 
 describe("the quorum check before a server leaves", () => {
   const errorOf = (raft: string, seen: string, lost: readonly string[] = []): string | undefined =>

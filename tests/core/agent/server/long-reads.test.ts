@@ -1,11 +1,11 @@
 /** Reads with long answers: they are made in turns, shared, and waited for like all others. */
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
-import { Catalog } from "../../../../core/catalog/catalog.ts";
-import type { BlockingOptions, SharedRead } from "../../../../core/api/store.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
 import { LargeReadQueue } from "../../../../core/agent/server/long-reads.ts";
-import { registration } from "../../../support/registration.ts";
+import type { BlockingOptions, SharedRead } from "../../../../core/api/store.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const rows = 3000;

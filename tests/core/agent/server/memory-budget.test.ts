@@ -1,15 +1,15 @@
 /** The budget of a server's memory, on a runtime whose garbage the test controls. */
 import { MemoryBudget } from "../../../../core/agent/server/memory-budget.ts";
+import { nodeFromRegistration } from "../../../../core/catalog/apply/nodes.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/commands.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { nodeFromRegistration } from "../../../../core/catalog/apply/nodes.ts";
-import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { LruCache } from "../../../../core/types/lru-cache.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
+import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
 
 const mebibyte = 2 ** 20;
 const rejection = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };

@@ -1,21 +1,21 @@
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
-import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
+import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
+import type { ServerSelfReport } from "../../../../core/peers/handshake.ts";
 import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
-import type { RaftMessage } from "../../../../core/raft/messages.ts";
-import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
-import { dataFormat } from "../../../../core/version.ts";
-import { putDefaults } from "../../../support/routing-records.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
+import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { commandBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
+import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { emptyBytes, equalBytes } from "../../../../core/types/bytes.ts";
-import { registration } from "../../../support/registration.ts";
+import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
+import { registration } from "../../../support/registration.ts";
+import { putDefaults } from "../../../support/routing-records.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
-import type { ServerSelfReport } from "../../../../core/peers/handshake.ts";
 import { testConfig } from "../../endpoints/rpc-pair.ts";
 
 /** Without `bootstrap`, a new server belongs to no group yet. */

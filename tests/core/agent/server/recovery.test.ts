@@ -1,12 +1,12 @@
 /** Recovery with peers.json: its forms, its errors, and that a crash at any point does no harm. */
-import { fc } from "../../../support/property.ts";
+
 import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/memory.ts";
 import { parsePeers } from "../../../../core/agent/server/raft/peers-file.ts";
 import {
-  peersInfoFileName,
   peersFileName,
-  recoverRaftConfiguration,
+  peersInfoFileName,
   recoveredFileName,
+  recoverRaftConfiguration,
 } from "../../../../core/agent/server/raft/recovery.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
@@ -15,14 +15,15 @@ import { type Configuration, entryConfiguration, entryNoop } from "../../../../c
 import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
-  type StoredState,
   isRecoverySuperseded,
   recoveryTerm,
   recoveryTermStep,
+  type StoredState,
 } from "../../../../core/raft/recovery.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 
 const voter = (id: string, port: number) => ({ id, address: `127.0.0.1:${port}`, voter: true });

@@ -1,5 +1,5 @@
-import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { createMetrics } from "../../../../adapters/shared/metrics.ts";
+import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("RequestAndApplyMetrics", () => {

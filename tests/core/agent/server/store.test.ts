@@ -2,23 +2,24 @@
  * The store of a follower: its questions to the leader, its own answers, its repeated attempts, and
  * when it gives up.
  */
-import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
+
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
-import { Catalog } from "../../../../core/catalog/catalog.ts";
+import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
+import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { decode, encode } from "../../../../core/codec/cbor.ts";
-import { AgentError, type ErrorCode, leadershipLostMessage } from "../../../../core/types/errors.ts";
-import { splitIntoPieces, pieceBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { pieceBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { fc } from "../../../support/property.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
+import { AgentError, type ErrorCode, leadershipLostMessage } from "../../../../core/types/errors.ts";
 import { noLag } from "../../../support/current-server.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { fc } from "../../../support/property.ts";
+import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const barrier = { kind: "barrier" } as const;
 

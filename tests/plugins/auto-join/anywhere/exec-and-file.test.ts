@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { scriptLine } from "../../../support/child-script.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { waitFor } from "../../../support/wait-limit.ts";
 import { temporaryFolder } from "../../../support/system.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 import { find, play, threeJoin, together } from "./scene.ts";
 
 const folder = temporaryFolder();

@@ -6,8 +6,8 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { freePorts } from "../../../support/free-ports.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { waitFor } from "../../../support/wait-limit.ts";
 import { missingProgram } from "../../../support/system.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 import { find, play, runtime, type Scene, threeJoin } from "./scene.ts";
 
 const needsDnsmasq = { skip: missingProgram("dnsmasq", "dnsmasq-base") };

@@ -1,8 +1,8 @@
 /** Kubernetes' API server. */
 import { readFileSync } from "node:fs";
 import { assert } from "../../../support/harness.ts";
-import { allServers, type Api, guarded, pageOf } from "./cloud.ts";
 import { root } from "../../../support/system.ts";
+import { type Api, allServers, guarded, pageOf } from "./cloud.ts";
 
 export function pem(name: string): string {
   return readFileSync(`${root}/tests/cases/tls/${name}.pem`, "utf8");

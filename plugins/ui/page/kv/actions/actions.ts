@@ -13,8 +13,8 @@ import { t as page } from "../messages.ts";
 import { confirmDelete } from "./delete.tsx";
 import { exportKeys } from "./export.ts";
 import { pickImportFile } from "./import.tsx";
-import { openCopyDialog, openCreateDialog, openMoveDialog } from "./naming.tsx";
 import { t } from "./messages.ts";
+import { openCopyDialog, openCreateDialog, openMoveDialog } from "./naming.tsx";
 
 export function pageCommands(folder: string): Record<"creating" | "importing" | "exporting", Command> {
   return {

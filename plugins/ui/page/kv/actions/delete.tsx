@@ -1,11 +1,11 @@
-import { datacenter, navigate } from "../../base/router.ts";
 import { displayName } from "../../base/messages.ts";
+import { datacenter, navigate } from "../../base/router.ts";
 import { Button, closeDialog, confirm, notify } from "../../parts/parts.ts";
 import { currentPath, keyHref } from "../address.ts";
-import { deleteOperation, neededWrites, casOperation } from "../store/operations.ts";
+import { casOperation, deleteOperation, neededWrites } from "../store/operations.ts";
 import { type Entry, isFolder, nameOf, parentOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
-import { runOperations, Progress } from "./carry-out.tsx";
+import { Progress, runOperations } from "./carry-out.tsx";
 import { exportKeys } from "./export.ts";
 import { t } from "./messages.ts";
 

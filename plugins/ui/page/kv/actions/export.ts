@@ -1,6 +1,6 @@
 import { download } from "../../base/download.ts";
-import { datacenter } from "../../base/router.ts";
 import { displayName } from "../../base/messages.ts";
+import { datacenter } from "../../base/router.ts";
 import { notify } from "../../parts/parts.ts";
 import { formatExportJson } from "../store/export-file.ts";
 import { nameOf } from "../store/pairs.ts";

@@ -1,13 +1,13 @@
 import { useState } from "preact/hooks";
 import { displayName } from "../../base/messages.ts";
-import { runAndNotifyOnError, Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
+import { Button, closeDialog, Dialog, notify, openDialog, runAndNotifyOnError } from "../../parts/parts.ts";
 import { SideBySideDiff } from "../source.tsx";
 import { readBytesMax, tooLargeError } from "../store/bounded.ts";
 import { parseExportJson } from "../store/export-file.ts";
-import { type Write, neededWrites, casOperation } from "../store/operations.ts";
+import { casOperation, neededWrites, type Write } from "../store/operations.ts";
 import { ancestorFolders, type Pair, textOf } from "../store/pairs.ts";
 import { readEntries } from "../store/store.ts";
-import { runOperations, Progress } from "./carry-out.tsx";
+import { Progress, runOperations } from "./carry-out.tsx";
 import { t } from "./messages.ts";
 
 const listedWritesMax = 200;

@@ -1,4 +1,4 @@
-import { formatCount, plural, defineMessages } from "../../base/messages.ts";
+import { defineMessages, formatCount, plural } from "../../base/messages.ts";
 
 const keys = (count: number): string => plural(count, "key");
 const keysZh = (count: number): string => `${formatCount(count)} 个键`;

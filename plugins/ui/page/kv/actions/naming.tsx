@@ -1,14 +1,14 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { navigate } from "../../base/router.ts";
 import { displayName } from "../../base/messages.ts";
+import { navigate } from "../../base/router.ts";
 import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { draftOf, setDraft } from "../drafts.ts";
-import { deleteOperation, neededWrites, casOperation } from "../store/operations.ts";
-import { isUrlSafePath, isFolder, nameOf } from "../store/pairs.ts";
-import { readEntries } from "../store/store.ts";
 import { t as page } from "../messages.ts";
-import { runOperations, Progress } from "./carry-out.tsx";
+import { casOperation, deleteOperation, neededWrites } from "../store/operations.ts";
+import { isFolder, isUrlSafePath, nameOf } from "../store/pairs.ts";
+import { readEntries } from "../store/store.ts";
+import { Progress, runOperations } from "./carry-out.tsx";
 import { Preview } from "./import.tsx";
 import { t } from "./messages.ts";
 

@@ -9,19 +9,19 @@
 import { signal } from "@preact/signals";
 import { request } from "../../base/api.ts";
 import { type LiveResult, useLive } from "../../base/live.ts";
-import { datacenter } from "../../base/router.ts";
 import { defineMessages } from "../../base/messages.ts";
+import { datacenter } from "../../base/router.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
 import {
-  urlSafePrefix,
   bytesOf,
   type Entry,
-  isUrlSafePath,
   isFolder,
+  isUrlSafePath,
   type Pair,
   parseWithExactFlags,
   stringifyWithExactFlags,
+  urlSafePrefix,
 } from "./pairs.ts";
 
 export interface Version extends Pair {

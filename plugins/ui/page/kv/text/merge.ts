@@ -2,7 +2,7 @@
  * A three-way merge. Unlike diff3, it joins changes of neighbouring lines, because each line of a
  * configuration usually stands for itself.
  */
-import { type Edit, editsOf, type ChangedLineMarks, newLineNumbersOf } from "./diff.ts";
+import { type ChangedLineMarks, type Edit, editsOf, newLineNumbersOf } from "./diff.ts";
 
 export type Side = "mine" | "theirs";
 export const sides = ["mine", "theirs"] as const;

@@ -1,5 +1,5 @@
 /** Describes a change in a few words, such as "card.daily 5000 → 8000". */
-import { editsOf, type BeforeAndAfter } from "./diff.ts";
+import { type BeforeAndAfter, editsOf } from "./diff.ts";
 
 export type DiffSummary =
   | { readonly kind: "same" | "formatted" }

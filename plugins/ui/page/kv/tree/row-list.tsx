@@ -1,11 +1,11 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { formatCount, displayName } from "../../base/messages.ts";
+import { displayName, formatCount } from "../../base/messages.ts";
 import { Icon } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
 import { draftOf, isUnsaved } from "../drafts.ts";
-import { nameOf, parentOf } from "../store/pairs.ts";
 import { t } from "../messages.ts";
+import { nameOf, parentOf } from "../store/pairs.ts";
 import { callWorker, type Output } from "../worker/client.ts";
 import type { Row } from "../worker/rows.ts";
 import type { TreeQuery } from "../worker/worker.ts";

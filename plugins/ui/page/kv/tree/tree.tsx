@@ -6,14 +6,14 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { useKeys } from "../../base/keyboard.ts";
 import { type LiveResult, useLive } from "../../base/live.ts";
+import { displayName } from "../../base/messages.ts";
 import { navigate, route, setQuery } from "../../base/router.ts";
 import { minute } from "../../base/time.ts";
-import { displayName } from "../../base/messages.ts";
 import { Button, SearchField } from "../../parts/parts.ts";
 import { keyHref } from "../address.ts";
+import { t } from "../messages.ts";
 import { readBounded } from "../store/bounded.ts";
 import { ancestorFolders, isFolder, parentOf } from "../store/pairs.ts";
-import { t } from "../messages.ts";
 import { callWorker } from "../worker/client.ts";
 import { focusRow, RowList } from "./row-list.tsx";
 

@@ -1,8 +1,9 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { durationText, now, timeText } from "../../base/time.ts";
 import { displayName } from "../../base/messages.ts";
-import { Button, SegmentedControl, HealthIcon } from "../../parts/parts.ts";
+import { durationText, now, timeText } from "../../base/time.ts";
+import { Button, HealthIcon, SegmentedControl } from "../../parts/parts.ts";
 import { type Draft, setDraft } from "../drafts.ts";
+import { t as page } from "../messages.ts";
 import { PathBar } from "../path-bar.tsx";
 import { DiffPane } from "../source.tsx";
 import { type Entry, textOf } from "../store/pairs.ts";
@@ -10,9 +11,8 @@ import type { Version } from "../store/store.ts";
 import { merge, mergedText, type Region, type Side, sides } from "../text/merge.ts";
 import { nestedSettingPath, parseSettingLine } from "../text/summary.ts";
 import { formatOf } from "../text/text.ts";
-import { t as page } from "../messages.ts";
-import { save } from "./save.ts";
 import { t } from "./messages.ts";
+import { save } from "./save.ts";
 
 export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: Entry; versions: readonly Version[] }) {
   const key = theirs.Key;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
+import { displayName, formatCount } from "../../base/messages.ts";
 import { href, navigate, route } from "../../base/router.ts";
-import { formatCount, displayName } from "../../base/messages.ts";
 import { Button, Empty, notify, Time } from "../../parts/parts.ts";
 import { runOperations } from "../actions/carry-out.tsx";
 import { keyHref } from "../address.ts";
@@ -12,7 +12,7 @@ import { casOperation } from "../store/operations.ts";
 import { type Entry, textOf } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
 import { summarizeDiff } from "../text/summary.ts";
-import { versionTimeText, sizeText, t } from "./messages.ts";
+import { sizeText, t, versionTimeText } from "./messages.ts";
 
 interface HistoryProps {
   readonly entry: Entry | undefined;

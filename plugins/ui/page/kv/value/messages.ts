@@ -1,5 +1,5 @@
+import { defineMessages, plural } from "../../base/messages.ts";
 import { day, timeText } from "../../base/time.ts";
-import { plural, defineMessages } from "../../base/messages.ts";
 import { bytesOf, type Pair } from "../store/pairs.ts";
 import type { Version } from "../store/store.ts";
 import type { SyntaxIssue } from "../text/mistakes.ts";

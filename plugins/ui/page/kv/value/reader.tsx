@@ -1,21 +1,21 @@
 import { useMemo } from "preact/hooks";
 import { toHex } from "../../../../../core/types/bytes.ts";
 import { type Command, useCommands } from "../../base/commands.ts";
+import { download } from "../../base/download.ts";
+import { shellQuote } from "../../base/messages.ts";
 import { datacenter } from "../../base/router.ts";
 import { CommandButton, copyText, Empty, Menu } from "../../parts/parts.ts";
 import { pathCommands } from "../actions/actions.ts";
-import { download } from "../../base/download.ts";
 import { setDraft } from "../drafts.ts";
+import { t as page } from "../messages.ts";
 import { PathBar } from "../path-bar.tsx";
 import { CodeBlock } from "../source.tsx";
 import { bytesOf, type Entry, nameOf, type Pair, textOf } from "../store/pairs.ts";
-import { shellQuote } from "../../base/messages.ts";
 import type { Version } from "../store/store.ts";
 import { type ChangedLineMarks, marksOf } from "../text/diff.ts";
 import { formatOf } from "../text/text.ts";
-import { t as page } from "../messages.ts";
+import { sizeText, t, versionTimeText } from "./messages.ts";
 import { useSyntaxIssue, Validity } from "./validity.tsx";
-import { versionTimeText, sizeText, t } from "./messages.ts";
 
 export function ValueViewer({ entry, versions: [latest, previous] }: { entry: Entry; versions: readonly Version[] }) {
   const key = entry.Key;

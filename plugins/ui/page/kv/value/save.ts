@@ -1,7 +1,7 @@
 import { datacenter } from "../../base/router.ts";
 import { draftOf, isUnsaved, setDraft } from "../drafts.ts";
 import { casOperation } from "../store/operations.ts";
-import { textToBase64, textOf } from "../store/pairs.ts";
+import { textOf, textToBase64 } from "../store/pairs.ts";
 import { readEntries, transact } from "../store/store.ts";
 import { t } from "./messages.ts";
 

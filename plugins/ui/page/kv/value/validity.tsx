@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { displayName, defineMessages } from "../../base/messages.ts";
+import { defineMessages, displayName } from "../../base/messages.ts";
 import { HealthIcon } from "../../parts/parts.ts";
 import type { SyntaxIssue } from "../text/mistakes.ts";
 import type { Format } from "../text/text.ts";

@@ -9,27 +9,27 @@
  */
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { apiExtensionSupport } from "../../base/agent.ts";
-import { datacenter, navigate } from "../../base/router.ts";
-import { settings } from "../../base/settings.ts";
-import { runAndNotifyOnError, Button, closeDialog, confirm, Empty, LoadingOrError } from "../../parts/parts.ts";
-import { keyHref } from "../address.ts";
-import { type Draft, draftOf, isUnsaved, setDraft } from "../drafts.ts";
-import { PathBar } from "../path-bar.tsx";
-import { useEntry, useVersions } from "../store/store.ts";
-import { Conflict } from "./conflict.tsx";
-import { useKeys } from "../../base/keyboard.ts";
-import { CodeEditor } from "../source.tsx";
-import { formatOf } from "../text/text.ts";
-import { t as page } from "../messages.ts";
-import { save } from "./save.ts";
-import { useSyntaxIssue, Validity } from "./validity.tsx";
-import { t } from "./messages.ts";
-import { SelectedVersionsDiff, EntryProperties, History } from "./history.tsx";
 import { request } from "../../base/api.ts";
+import { useKeys } from "../../base/keyboard.ts";
 import { useLive } from "../../base/live.ts";
 import { displayName } from "../../base/messages.ts";
+import { datacenter, navigate } from "../../base/router.ts";
+import { settings } from "../../base/settings.ts";
+import { Button, closeDialog, confirm, Empty, LoadingOrError, runAndNotifyOnError } from "../../parts/parts.ts";
+import { keyHref } from "../address.ts";
+import { type Draft, draftOf, isUnsaved, setDraft } from "../drafts.ts";
+import { t as page } from "../messages.ts";
+import { PathBar } from "../path-bar.tsx";
+import { CodeEditor } from "../source.tsx";
 import { parentOf } from "../store/pairs.ts";
+import { useEntry, useVersions } from "../store/store.ts";
+import { formatOf } from "../text/text.ts";
+import { Conflict } from "./conflict.tsx";
+import { EntryProperties, History, SelectedVersionsDiff } from "./history.tsx";
+import { t } from "./messages.ts";
 import { ValueViewer } from "./reader.tsx";
+import { save } from "./save.ts";
+import { useSyntaxIssue, Validity } from "./validity.tsx";
 
 export function Value({ path }: { path: string }) {
   const live = useEntry(path);
