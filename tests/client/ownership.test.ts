@@ -1,4 +1,4 @@
-/** Who has an ID or a name, when reads fail, a lock is taken, or another spelling appears. */
+/** The owner of an ID or a name, when reads fail, a lock is taken, or another spelling appears. */
 import dgram from "node:dgram";
 import { EventEmitter, once } from "node:events";
 import type { TestContext } from "node:test";

@@ -30,27 +30,30 @@ itInVirtualTime("consul.fetch weighs an instance by its worst check, and follows
   );
 });
 
-itInVirtualTime("consul.fetch keeps the caller's spelling of a name in the mesh, and never returns to plaintext", async () => {
-  const { agent, call, consul } = createSite(1, { as: "me", plaintext: ["x", "OTHER"] });
-  const lower = { Service: "sidecar", Proxy: { DestinationServiceName: "db" } };
-  const after = (instances: Record<string, unknown>[]) =>
-    sleep(0)
-      .then(() => agent.list("Db", instances, "connect"))
-      .then(() => sleep(100))
-      .then(() => call("http://Db"));
-  const { service, address, security } = await after([{ Service: "DB" }, lower]);
-  assert.deepEqual([service, address, security], ["db", "h2", "mutual-tls"]);
-  assert.deepEqual((await after([lower, {}])).service, "Db");
-  await assert.rejects(consul.watchEndpoint("Db").next(), { code: "invalid" });
-  await assert.rejects(after([lower]), { code: "no-instance" });
-  assert.deepEqual((await call("http://other")).security, "none");
-  agent.list("other", [{}], "connect");
-  await sleep(100);
-  assert.deepEqual((await call("https://other")).security, "mutual-tls");
-  agent.list("other", [], "connect");
-  await sleep(100);
-  await assert.rejects(call("http://other"), { code: "invalid" });
-});
+itInVirtualTime(
+  "consul.fetch keeps the first spelling that it has chosen in the mesh, and never returns to plaintext",
+  async () => {
+    const { agent, call, consul } = createSite(1, { as: "me", plaintext: ["x", "OTHER"] });
+    const lower = { Service: "sidecar", Proxy: { DestinationServiceName: "db" } };
+    const after = (instances: Record<string, unknown>[]) =>
+      sleep(0)
+        .then(() => agent.list("Db", instances, "connect"))
+        .then(() => sleep(100))
+        .then(() => call("http://Db"));
+    const { service, address, security } = await after([{ Service: "DB" }, lower]);
+    assert.deepEqual([service, address, security], ["db", "h2", "mutual-tls"]);
+    assert.deepEqual((await after([lower, {}])).service, "db");
+    await assert.rejects(consul.watchEndpoint("Db").next(), { code: "invalid" });
+    await assert.rejects(after([{}]), { code: "no-instance" });
+    assert.deepEqual((await call("http://other")).security, "none");
+    agent.list("other", [{}], "connect");
+    await sleep(100);
+    assert.deepEqual((await call("https://other")).security, "mutual-tls");
+    agent.list("other", [], "connect");
+    await sleep(100);
+    await assert.rejects(call("http://other"), { code: "invalid" });
+  },
+);
 
 itInVirtualTime("consul.fetch explains an empty list, and asks for the reason at most once a second", async () => {
   const { agent, call } = createSite(0);

@@ -30,7 +30,8 @@ itInVirtualTime("consul.fetch puts the service into a Location that names its in
       {
         "//WEB/a": "http://web/a",
         "//H1/a": "http://web/a",
-        "http://web:8080?a": "http://web?a",
+        "http://web:8080?a": "",
+        "http://web:80?a": "http://web?a",
         "HTTPS://web:443/a": "https://web/a",
         "https://h1:80/": "",
         "http://h1:81/": "",

@@ -266,7 +266,7 @@ itInVirtualTime(
     assert.deepEqual([writes(), held.size, await durationOf(consul.close())], [[], 0, 0]);
     agent.intercept = ({ init }) => init.method === "GET" && sleep(2000).then(() => status(403));
     const { deregister } = await consul.register({ name: "web", id: "x" });
-    assert.deepEqual([writes(), agent.errors.length], [["a register", "a register", "a update"], 1]);
+    assert.deepEqual([writes(), agent.errors.length], [["a register", "a update"], 1]);
     agent.intercept = ({ init }) => init.method === "PUT" && status(404);
     await deregister();
   },
