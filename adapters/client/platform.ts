@@ -11,7 +11,7 @@ export interface Platform {
   /** Resolves to undefined if the port is taken, or if the process may not bind one. */
   bindLoopbackPort(port: number): Promise<BoundPort | undefined>;
   /** Whether the process that had bound the port in a UID has ended. `own` may have it by now. */
-  hasEnded(port: string | undefined, own: { readonly loopbackPort: number | undefined }): Promise<boolean>;
+  hasEnded(port: string | undefined, own: BoundPort | undefined): Promise<boolean>;
   /** Differs between machines, and between containers with their own network. Empty if unknown. */
   networkId(): string;
   /** Excludes the other processes of this network. Resolves to undefined if it cannot in time. */

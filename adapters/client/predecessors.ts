@@ -1,7 +1,7 @@
 /** Finds the instances that a new registration replaces, by the UID in their check's notes. */
 import { type Definition, processTag } from "./definition.ts";
 import type { ConsulError } from "./errors.ts";
-import type { Platform } from "./platform.ts";
+import type { BoundPort, Platform } from "./platform.ts";
 import { singleton } from "./singleton.ts";
 import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
 
@@ -18,7 +18,8 @@ export interface RegistrationIdentity {
   /** Tells apart the registrations that have had the same ID. */
   readonly uid: string;
   readonly network: string | undefined;
-  readonly loopbackPort: number | undefined;
+  /** The loopback port that shows that this registration lives. */
+  readonly bound: BoundPort | undefined;
   readonly platform: Platform | undefined;
   /** A successor in the same thread calls this. */
   stop(): Promise<unknown>;
@@ -55,13 +56,12 @@ export async function createIdentity(
   stop: () => Promise<unknown>,
 ): Promise<RegistrationIdentity> {
   const bound = await platform?.bindLoopbackPort(0);
-  const loopbackPort = bound?.port;
   const network = platform?.networkId();
-  const uid = `proconsul(${[processTag, serial++, loopbackPort, network]})`;
+  const uid = `proconsul(${[processTag, serial++, bound?.port, network]})`;
   const identity = {
     uid,
     network,
-    loopbackPort,
+    bound,
     platform,
     stop,
     release: () => void (registrations.delete(uid) && bound?.close()),
@@ -99,8 +99,7 @@ async function findAt(
   isOtherAgent: boolean,
 ): Promise<SearchResult> {
   const options = isOtherAgent ? { timeout: otherAgentTimeout } : {};
-  const read = async <Body>(path: string) => (await transport.sendTo<Body>(agent, `/v1/agent/${path}`, options)).body;
-  const checks = await read<Checks>("checks");
+  const checks = await readList<Checks>(transport, agent, "checks", options);
   const predecessors: AgentInstance[] = [];
   let services: Services | undefined;
   for (const { Notes, ServiceID: id } of Object.values(checks)) {
@@ -108,7 +107,7 @@ async function findAt(
     const isSameNetwork = network && network === identity.network;
     // At another agent, another machine may have the same address, such as 127.0.0.1.
     if (!uid || uid === identity.uid || (isOtherAgent && !isSameNetwork)) continue;
-    services ??= await read<Services>("services");
+    services ??= await readList<Services>(transport, agent, "services", options);
     const { Service = "", Address, Port } = services[id] ?? {};
     const hasChosenId = !id.endsWith(`-${tag}`);
     const hasName = equalsIgnoringCase(Service, own.name);
@@ -122,7 +121,7 @@ async function findAt(
     const isReloaded = tag !== processTag && identity.platform && running?.platform?.moduleUrl === identity.platform.moduleUrl;
     const isReplaced = running
       ? isSameId || (isEqual && isReloaded)
-      : isCandidate && (await identity.platform?.hasEnded(loopbackPort, identity));
+      : isCandidate && (await identity.platform?.hasEnded(loopbackPort, identity.bound));
     if (isReplaced) predecessors.push({ agent, id, uid, hasChosenId });
   }
   return { predecessors, mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${own.id}`)) };
@@ -136,16 +135,23 @@ export async function findOwnership(
   identity: RegistrationIdentity,
   options: RequestOptions,
 ): Promise<Ownership> {
-  const checks = (await transport.sendTo<Checks>(agent, "/v1/agent/checks", options)).body;
+  const checks = await readList<Checks>(transport, agent, "checks", options);
   const check = findCheck(checks, `service:${id}`);
   if (!check) return { mayBeInMaintenance: true };
   const [uid, , loopbackPort, network] = uidPattern.exec(check.Notes) ?? [];
   if (uid === identity.uid) return { owner: "self" };
   // Only missing heartbeats show the end of a process in another network.
   const isSameNetwork = network && network === identity.network;
-  if (check.Output.startsWith("TTL expired") || (isSameNetwork && (await identity.platform?.hasEnded(loopbackPort, identity))))
+  if (
+    check.Output.startsWith("TTL expired") ||
+    (isSameNetwork && (await identity.platform?.hasEnded(loopbackPort, identity.bound)))
+  )
     return { mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${id}`)) };
   return { owner: "other" };
+}
+
+async function readList<Body>(transport: Transport, agent: string, list: string, options: RequestOptions): Promise<Body> {
+  return (await transport.sendTo<Body>(agent, `/v1/agent/${list}`, options)).body;
 }
 
 /** Our agent has one check for all spellings of an ID. Consul's has one for each. */
@@ -169,7 +175,7 @@ export async function removeInstance(
 ): Promise<void> {
   const lock = hasChosenId ? await platform?.lockInstanceId(id) : undefined;
   try {
-    const checks = hasChosenId ? (await transport.sendTo<Checks>(agent, "/v1/agent/checks", {})).body : {};
+    const checks = hasChosenId ? await readList<Checks>(transport, agent, "checks", {}) : {};
     if (findCheck(checks, `service:${id}`)?.Notes.endsWith(uid) === false) return;
     await transport.sendTo(agent, pathTo("/v1/agent/service/deregister/", id), { method: "PUT" }).catch((error: ConsulError) => {
       if (error.status !== 404) throw error;

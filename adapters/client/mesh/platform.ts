@@ -32,7 +32,7 @@ export const platform: Platform = {
     if (!port) return false;
     const bound = await this.bindLoopbackPort(port);
     bound?.close();
-    return bound !== undefined || port === own.loopbackPort;
+    return bound !== undefined || port === own?.port;
   },
   networkId,
   lockInstanceId,
