@@ -152,8 +152,10 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
   });
   const idle = filters.find((filter) => !jobs.some((job) => job.tests.some((test) => matches(test, filter))));
   if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
-  // A large group that started last would keep one core busy after all else has ended.
-  jobs.sort((left, right) => right.tests.length - left.tests.length);
+  // Groups compute, so they follow the single files. A large one that started last would keep one
+  // core busy after all else has ended.
+  const rankOf = ({ tests }) => (tests.length === 1 ? 0 : 1 / tests.length);
+  jobs.sort((left, right) => rankOf(left) - rankOf(right));
   const gateNames = filters.length > 0 ? [] : tier === "default" ? defaultGates : Object.keys(gates);
   const all = [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
   if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
