@@ -4,7 +4,7 @@ import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, wr
 import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { filesBelow, root } from "../setup/process.mjs";
-import { common } from "./options.mjs";
+import { common, requireBuiltins } from "./options.mjs";
 
 process.chdir(root);
 const outdir = resolve("dist.new");
@@ -74,6 +74,7 @@ const { metafile } = await build({
   ...common,
   ...sourceMaps,
   metafile: true,
+  define: requireBuiltins,
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
   entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
@@ -101,7 +102,7 @@ await build({
   entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
   platform: "node",
   // `createRequire` also takes a path, and the client only compares it.
-  define: { "import.meta.url": "__filename" },
+  define: { "import.meta.url": "__filename", ...requireBuiltins },
   minifySyntax: true,
   minifyWhitespace: true,
 });

@@ -17,3 +17,9 @@ export const common = {
     js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url ?? process.execPath);',
   },
 };
+
+/**
+ * A `define` for the builds that run on Node, Bun and Deno. The client's portable code gets Node's
+ * modules from this function, which Node has only from 20.16 on.
+ */
+export const requireBuiltins = { "globalThis.process.getBuiltinModule": "require" };
