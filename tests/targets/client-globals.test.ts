@@ -103,12 +103,15 @@ it("a registration on Deno uses loopback and the machine's addresses only with t
   }
 });
 
-it("the lock of an ID gives up after 100 attempts on a taken port, and at once after any other failure", async (test) => {
+it("the lock of an ID gives up after two seconds on a taken port, and at once after any other failure", async (test) => {
   const load = compile("mesh/platform.ts");
   const { setTimeout } = globalThis;
   test.mock.method(globalThis, "setTimeout", (fire: () => void) => setTimeout(fire, 0));
-  for (const [code, attempts] of Object.entries({ EADDRINUSE: 100, EACCES: 1 })) {
-    let closed = 0;
+  let closed = 0;
+  // Each attempt takes 100 ms.
+  test.mock.method(performance, "now", () => closed * 100);
+  for (const [code, attempts] of Object.entries({ EADDRINUSE: 20, EACCES: 1 })) {
+    closed = 0;
     const createSocket = () => ({
       close: () => closed++,
       on: (_: string, fail: (error: object) => void) => ({ bind: () => fail({ code }) }),
