@@ -1,6 +1,8 @@
 /** Servers and signals. tests/program/client-shutdown.test.ts has the real ones. */
+
 import { channel } from "node:diagnostics_channel";
 import { EventEmitter } from "node:events";
+import { createRequire } from "node:module";
 import { assert, type Cleanup } from "../../../support/harness.ts";
 import { status } from "../fake-agent.ts";
 import { createSite } from "./site.ts";
@@ -290,8 +292,9 @@ itInVirtualTime("the client leaves the exit to another release of the package th
 itInVirtualTime(
   "the client listens to signals only in the main thread, and while it has a registration or a lock",
   async (test) => {
-    const thread = { isMainThread: true };
-    const fake = fakeProcess(test, { getBuiltinModule: (name: string) => (name === "node:worker_threads" ? thread : undefined) });
+    const getBuiltinModule = createRequire(import.meta.url);
+    const threads = getBuiltinModule("node:worker_threads");
+    const fake = fakeProcess(test, { getBuiltinModule });
     const consul = listening();
     await consul.kv.watch("k").next();
     await listening().register(createServer(), { ...web, signals: false });
@@ -303,7 +306,7 @@ itInVirtualTime(
     await consul.register(createServer(), web);
     assert.deepEqual(fake.listenerCount("SIGINT"), 1);
     await consul.close();
-    thread.isMainThread = false;
+    replace(test, threads, { isMainThread: false });
     await consul.register(web);
     assert.deepEqual(fake.eventNames(), []);
   },
