@@ -101,24 +101,29 @@ function groupByFile(tests) {
     .sort((left, right) => totalMillis(left) - totalMillis(right));
 }
 
-/** The IDs of the tests that have passed without a mutant and without the rest of their file. */
-const independent = new Set();
+/** The selections of tests that have passed without a mutant. */
+const passing = new Set();
+
+/** A test can also fail by chance, or because it needs one that is not selected. */
+async function failsOnlyWithMutant(tests, mutantId) {
+  const id = JSON.stringify(tests);
+  if (!passing.has(id) && (await runTests(tests)).status !== 0) return false;
+  passing.add(id);
+  return (await runTests(tests, mutantId)).status !== 0;
+}
 
 /** Resolves with the output of a failure that the mutant has caused. */
 async function findFailure(tests, mutantId) {
   const { status, output } = await runTests(tests, mutantId);
   if (status === 0) return undefined;
-  const [{ file, name }] = tests;
-  if (name === "") return output;
-  // A test that needs an earlier one fails without the mutant, too. Then the whole file decides.
-  const failed = tests.filter(({ name }) => output.includes(`FAILED ${JSON.stringify(name)}`));
-  const suspects = failed.length > 0 ? failed : tests;
-  const id = JSON.stringify(suspects);
-  if (independent.has(id) || (await runTests(suspects)).status === 0) {
-    independent.add(id);
-    return output;
-  }
-  return findFailure([{ file, name: "", millis: totalMillis(readLog(file).filter((entry) => "millis" in entry)) }], mutantId);
+  const [{ file }] = tests;
+  const all = readLog(file)
+    .filter((entry) => "millis" in entry)
+    .map((entry) => ({ ...entry, file }));
+  const failed = all.filter(({ name }) => output.includes(`FAILED ${JSON.stringify(name)}`));
+  for (const suspects of [failed.length > 0 ? failed : tests, [{ file, name: "", millis: totalMillis(all) }]])
+    if (await failsOnlyWithMutant(suspects, mutantId)) return output;
+  return undefined;
 }
 
 async function mutantRun({ activeMutant, testFilter }) {
