@@ -100,7 +100,7 @@ class RegisteredInstance {
   readonly #transport: Transport;
   readonly #definition: Definition;
   readonly #platform: Platform | undefined;
-  /** Aborts when the reports end. The removal then need not wait for the lock a second time. */
+  /** Ends a heartbeat's waits, so that the removal can begin. */
   readonly #signal: AbortSignal;
   #lastOwner: "self" | "other" = "self";
   #identity: RegistrationIdentity | undefined;

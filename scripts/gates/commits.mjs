@@ -10,7 +10,8 @@ const git = (...args) => spawnSync("git", args, { encoding: "utf8" });
 /** Gives undefined where the history is not at hand: in an archive, or in a shallow clone. */
 export function longSubjects() {
   if (git("merge-base", "--is-ancestor", since, "HEAD").status !== 0) return undefined;
-  const subjects = git("log", "--format=%h %s", `${since}..HEAD`).stdout.trim().split("\n");
+  // GitHub tests a pull request in a merge commit, whose subject has two whole hashes.
+  const subjects = git("log", "--no-merges", "--format=%h %s", `${since}..HEAD`).stdout.trim().split("\n");
   return subjects
     .map((line) => ({ line, length: line.length - line.indexOf(" ") - 1 }))
     .filter(({ length }) => length > subjectMax)

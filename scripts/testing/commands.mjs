@@ -69,10 +69,12 @@ export function judge(job, { status, output }) {
   const result = (verdict, reason) => ({ verdict, reason, counts: { ...counts, [verdict]: Math.max(counts[verdict], 1) } });
   if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
   if (job.gate !== undefined) return result("passed");
-  // Node 20 counts the other tests as skipped, and some of the files may have no such test.
-  if (job.testName !== undefined) return { verdict: "passed", counts: { ...counts, skipped: 0 } };
+  // Node 20 counts the other tests as skipped. Bun prints no summary of a file without such a test.
+  const hasEnded = runners[job.runner].counts.passed.test(output) || output.includes("matched 0 tests");
+  if (job.testName !== undefined && hasEnded && !output.includes("SKIPPED: "))
+    return { verdict: "passed", counts: { ...counts, skipped: 0 } };
   // The exit code is 0, too, if the code under test ends the process.
-  if (!runners[job.runner].counts.passed.test(output)) return result("failed", "it ended before its runner printed a summary");
+  if (!hasEnded) return result("failed", "it ended before its runner printed a summary");
   // No package registry has Consul 1.21, so CI cannot install it.
   const maySkip = process.env.CI !== "true" || (job.needsConsul121 && !process.env.CONSUL_1_21);
   // `itExceptOn` prints this for each test that it skips, which it never does on Linux.
