@@ -22,7 +22,8 @@ export function signAdHoc(file) {
   // The hashes cover the load commands, so these get their new sizes first.
   const linkEditBytes = code.length + superBlobBytes + length - Number(code.readBigUInt64LE(linkEdit + 40));
   code.writeUInt32LE(superBlobBytes + length, signature + 12);
-  code.writeBigUInt64LE(BigInt(Math.ceil(linkEditBytes / segmentAlignment) * segmentAlignment), linkEdit + 32);
+  if (code.readBigUInt64LE(linkEdit + 32) < linkEditBytes)
+    code.writeBigUInt64LE(BigInt(Math.ceil(linkEditBytes / segmentAlignment) * segmentAlignment), linkEdit + 32);
   code.writeBigUInt64LE(BigInt(linkEditBytes), linkEdit + 48);
 
   const superBlob = words([magic.superBlob, superBlobBytes + length, 1, 0, superBlobBytes]);
