@@ -152,7 +152,7 @@ describe("scripts/test", () => {
       c: 'if (process.env.INTERRUPTS) { process.kill(process.ppid, "SIGINT"); for (;;); }',
     };
     for (const [name, body] of Object.entries(bodies))
-      plant(`../library/resumed-${name}`, `it("${name}", () => { writeFileSync("${log}", "${name}", { flag: "a" }); ${body} });`);
+      plant(`../threats/resumed-${name}`, `it("${name}", () => { writeFileSync("${log}", "${name}", { flag: "a" }); ${body} });`);
     const resume = async (args: string[], env = {}) => {
       writeFileSync(log, "");
       const { code, stdout } = await run("scripts/test", ["--all", "--resume", "resumed-", ...args], {

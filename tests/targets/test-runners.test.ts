@@ -118,7 +118,11 @@ describe("the client in the tests of its users", () => {
       await site.configure("proxy-defaults", "global", { Config: { protocol: "http" } });
       const Match = { HTTP: { PathExact: "/routed", Methods: ["GET"], Header: [{ Name: "via", Exact: "me" }] } };
       await site.configure("service-router", "web", { Routes: [{ Match, Destination: { Service: "other" } }] });
-      writeFileSync(join(cwd, "caller.js"), `${setUp} setTimeout(process.exit, ${waitLimit}, 2).unref(); ${callerSource}`);
+      // msw looks for localStorage, at which Node 26 prints a warning.
+      writeFileSync(
+        join(cwd, "caller.js"),
+        `delete globalThis.localStorage; ${setUp} setTimeout(process.exit, ${waitLimit}, 2).unref(); ${callerSource}`,
+      );
       const { code, stdout, stderr } = await run(process.execPath, ["caller.js"], {
         cwd,
         env: { CONSUL_HTTP_ADDR: `${agent.url}` },
