@@ -61,6 +61,25 @@ describe("ACL decisions", () => {
     assert.notEqual(authorizerOf("service:WEB:write").id, authorizerOf("service:web:write").id);
   });
 
+  for (const [one, other, identities] of [
+    ["service_prefix:web:write", "service:web:write", "web web-api"],
+    ["service_prefix:web:write", "service:web:read", "web-api"],
+    ["service_prefix:web:read", "service:web:write", "web"],
+    ["service:web:write", "service:Web:write", "web Web"],
+    ["service_prefix:web:write", "service_prefix:Web:write", "web web-api Web Web-api"],
+  ] as const)
+    it(`the ACL policies ${one} and ${other} allow the certificate identities [${identities}] in either order`, () => {
+      for (const policies of [
+        [one, other],
+        [other, one],
+      ]) {
+        const { authorizer } = callerWith(grantsWith(policies.map((rules) => hcl(rules))));
+        const mayBe = (name: string) =>
+          authorizer.decide({ resource: "service", action: "write", name, isIdentity: true }).isAllowed;
+        assert.equal(["web", "web-api", "Web", "Web-api", "db"].filter(mayBe).join(" "), identities);
+      }
+    });
+
   it("an authorizer takes a missing name or prefix as the empty one", () => {
     const authorizer = authorizerOf('key::write key_prefix::read key:a:deny operator = "read"');
     assert.ok(authorizer.allows("key", "write") && authorizer.decide({ resource: "key", action: "write" }).isAllowed);

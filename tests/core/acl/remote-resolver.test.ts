@@ -168,6 +168,19 @@ describe("RemoteResolver", () => {
     assert.equal(resolver.resolveNow(secret), undefined);
   });
 
+  for (const shortest of ["token", "policy", "role"])
+    it(`RemoteResolver drops the permissions of a revoked role after ${shortest}_ttl if that is the shortest TTL`, async () => {
+      const { clock, servers, level } = resolving({ [`${shortest}Ttl`]: 5000 });
+      const { token, policies } = grantsWith(['operator = "write"']);
+      servers.grants = { ...grantsWith([]), roles: [{ ...token, name: "ops" }], policies };
+      assert.equal(await level(), "write");
+      servers.grants = grantsWith([]);
+      await clock.advance(4999);
+      assert.equal(await level(), "write");
+      await clock.advance(1);
+      assert.equal(await level(), undefined);
+    });
+
   it("RemoteResolver remembers an unknown secret for a second, and never asks for the hidden one", async () => {
     const { clock, servers, level } = resolving();
     for (const [pause, callCount] of [

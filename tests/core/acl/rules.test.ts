@@ -143,6 +143,28 @@ describe("identities and templated policies", () => {
     }
   });
 
+  for (const holder of ["token", "role"])
+    it(`a ${holder}'s policies, service identities and templated policies apply in each of their datacenters`, () => {
+      for (const list of ["dc1 dc2", "dc2 dc1", "dc2 dc1 dc3", "dc2 dc3 dc1", "dc2 dc3"]) {
+        const datacenters = list.split(" ");
+        const { token, policies } = grantsWith(['operator = "read"'], {
+          serviceIdentities: [{ service: "web", datacenters }],
+          templatedPolicies: [{ template: "builtin/dns", name: "", datacenters }],
+        });
+        const { authorizer } = callerWith({
+          token: holder === "token" ? token : grantsWith([]).token,
+          roles: holder === "role" ? [{ ...token, name: "ops" }] : [],
+          policies: policies.map((policy) => ({ ...policy, datacenters })),
+        });
+        const allowed = [
+          authorizer.allows("operator", "read"),
+          authorizer.allows("service", "write", "web"),
+          authorizer.allows("query", "read", "q"),
+        ];
+        assert.deepEqual(allowed, Array(3).fill(datacenters.includes("dc1")), list);
+      }
+    });
+
   it("built-in templated policies grant write only on their intended resources (CVE-2023-2816)", () => {
     const resources = [
       "acl",

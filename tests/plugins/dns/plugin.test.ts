@@ -75,6 +75,10 @@ function unframed(frame: Bytes | undefined): string[] {
   return printReply(frame.subarray(2));
 }
 
+function truncatedReply(question: Bytes): Bytes {
+  return dnsPacket.encode({ ...dnsPacket.decode(Buffer.from(question)), type: "response", flags: dnsPacket.TRUNCATED_RESPONSE });
+}
+
 /** The reply of a recursor to a question. */
 function recursorReply(question: Bytes, rcode = 0): Bytes {
   const { id, questions } = dnsPacket.decode(Buffer.from(question));
@@ -638,6 +642,42 @@ describe("DNS recursion", () => {
       (await answerWith("ext.service.consul", "SRV", reply)).slice(1),
       expected.map((line) => `additional: ${line.replace("60", "0")}`),
     );
+  });
+
+  for (const [name, type, expected] of [
+    ["ext.service.consul", "A", /^answer: a.example \d+ A 8.8.8.8$/m],
+    ["ext.service.consul", "AAAA", /^answer: a.example \d+ AAAA 2001:db8::1$/m],
+    ["ext.service.consul", "SRV", /^additional: a.example \d+ A 8.8.8.8$/m],
+    ["ext.node.consul", "A", /^answer: a.example \d+ A 8.8.8.8$/m],
+  ] as const)
+    it(`DNS asks again over TCP if a recursor truncates the addresses for ${type} ${name}`, async () => {
+      const { bench, port } = await queryRecursors(["9.9.9.9"]);
+      bench.fake.store.nodes.push(nodeRecord({ node: "ext", address: "a.example" }));
+      bench.fake.store.services.push(serviceRecord({ node: "ext", service: "ext" }));
+      bench.datagrams.deliver(port, client, encodeQuery(name, type));
+      await settle();
+      for (const { from, to, payload } of bench.datagrams.sent.splice(0))
+        bench.datagrams.deliver(from, to, truncatedReply(payload));
+      await settle();
+      for (const stream of bench.streams.connected) {
+        const query = dnsPacket.decode(Buffer.concat(stream.written).subarray(2));
+        const asked = query.questions?.[0]?.type;
+        const answer = { name: "a.example", type: asked, data: asked === "A" ? "8.8.8.8" : "2001:db8::1" } as dnsPacket.Answer;
+        stream.feed(framed(dnsPacket.encode({ ...query, type: "response", answers: [answer] })));
+      }
+      await settle();
+      assert.match(printReply(bench.datagrams.sent[0]?.payload as Bytes).join("\n"), expected);
+    });
+
+  it("DNS recursion passes a truncated reply on to a UDP client, and opens no connection", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    for (const { from, to, payload } of bench.datagrams.sent.splice(0))
+      bench.datagrams.deliver(from, to, truncatedReply(payload));
+    await settle();
+    assert.equal(bench.streams.connected.length, 0);
+    assert.match(printReply(bench.datagrams.sent[0]?.payload as Bytes).join(), /^NOERROR tc /);
   });
 
   it("DNS leaves out a recursor's records whose names it cannot write", async () => {

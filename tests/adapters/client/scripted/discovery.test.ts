@@ -55,6 +55,30 @@ itInVirtualTime(
   },
 );
 
+itInVirtualTime("consul.fetch follows the weight of a known instance when its weights or its health change", async () => {
+  const { agent, count } = createSite();
+  for (const [health, Passing, Warning, weight] of [
+    ["passing", 1, 1, 1],
+    ["passing", 5, 2, 5],
+    ["warning", 5, 2, 2],
+    ["warning", 5, 3, 3],
+    ["passing", 5, 3, 5],
+  ] as const) {
+    agent.list("web", [{}, { ...checked(health), Weights: { Passing, Warning } }]);
+    await sleep(100);
+    assert.deepEqual(await count(3 + 3 * weight), { h1: 3, h2: 3 * weight });
+  }
+});
+
+itInVirtualTime("consul.fetch follows the metadata of a known instance", async () => {
+  const { agent, call } = createSite();
+  for (const Meta of [{ version: "1" }, { version: "2" }, null]) {
+    agent.list("web", [{ Meta }]);
+    await sleep(100);
+    assert.deepEqual((await call()).endpoint.meta, Meta ?? {});
+  }
+});
+
 itInVirtualTime("consul.fetch explains an empty list, and asks for the reason at most once a second", async () => {
   const { agent, call } = createSite(0);
   agent.route({ Target: { Datacenter: "d", Subset: { Filter: "f" } } });

@@ -36,6 +36,18 @@ describe("the permissions of commands", () => {
     "creating a prepared query": [putQuery("r"), "query:r:write"],
     "creating an unnamed prepared query": [putQuery("r", { name: "" })],
     "renaming a prepared query": [{ ...putQuery("q", { name: "r" }), mode: "update" }, "query:q:write", "query:r:write"],
+    "updating a prepared query": [{ ...putQuery("q"), mode: "update" }, "query:q:write"],
+    "removing a prepared query's name": [{ ...putQuery("q", { name: "" }), mode: "update" }, "query:q:write"],
+    "naming an unnamed prepared query": [{ ...putQuery("unnamed", { name: "r" }), mode: "update" }, "query:r:write"],
+    "updating an unnamed prepared query": [{ ...putQuery("unnamed", { name: "" }), mode: "update" }],
+    "turning a prepared query into an unnamed template": [
+      {
+        ...putQuery("q", { name: "", template: { type: "name_prefix_match", regexp: "", removesEmptyTags: false } }),
+        mode: "update",
+      },
+      "query:q:write",
+      "query::write",
+    ],
     "deleting a prepared query": [{ kind: "preparedQueryDelete", id: "q" }, "query:q:write"],
     "deleting an unnamed prepared query": [{ kind: "preparedQueryDelete", id: "unnamed" }],
     "creating an intention": [putIntention("j", "web => api"), intentionsTo("api")],

@@ -8,7 +8,7 @@ import { utf8 } from "../../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
-import { isSettled, loggerInto, service } from "./fixture.ts";
+import { isSettled, loggerInto, service, startAgent } from "./fixture.ts";
 
 /** An agent with the proxy "p", whose servers speak only at `respond`. */
 async function agentOn(disk = new Map<string, Uint8Array>()) {
@@ -167,6 +167,33 @@ describe("the central defaults of a proxy", () => {
     await settle();
     assert.deepEqual([...watches.values()].slice(1), ["file as agent", "api as "]);
   });
+
+  for (const kind of ["connect-proxy", "mesh-gateway"] as const)
+    it(`a ${kind} with central defaults keeps its token, and a reload removes it only if it came from a file`, async () => {
+      const proxy = kind === "connect-proxy" ? { DestinationServiceName: "web" } : {};
+      const define = (name: string) => service(name, { kind, proxy, token: `${name}-token` });
+      const { local, state, clock, servers, reload } = await startAgent({ services: [define("file")] });
+      await local.registerService(define("api"));
+      const watches = new Set<(found: object) => void>();
+      function follow(_query: object, _options: object, onResult: (found: object) => void) {
+        watches.add(onResult);
+        return () => watches.delete(onResult);
+      }
+      const central = new CentralConfig({ state, clock, logger: loggerInto([]), tokens: new Map(), cache: { follow } } as never);
+      await central.load();
+      central.start();
+      await settle();
+      servers.writes.length = 0;
+      for (const onResult of watches) onResult({ result: { ProxyConfig: { a: 1 } }, meta: { knownLeader: true, index: 9 } });
+      await clock.advance(10_000);
+      assert.deepEqual(
+        servers.info?.services.map((each) => each.proxy?.["Config"]),
+        [{ a: 1 }, { a: 1 }],
+      );
+      assert.deepEqual(servers.writes.sort(), ["register api as api-token", "register file as file-token"]);
+      await reload({ services: [] });
+      assert.equal(servers.rows, "api");
+    });
 
   const Defaults = { ProxyConfig: { a: 1 }, UpstreamConfigs: { db: {} } };
   for (const [name, file, expected, filesLeft] of [
