@@ -70,12 +70,12 @@ itInVirtualTime("consul.fetch follows the weight of a known instance when its we
   }
 });
 
-itInVirtualTime("consul.fetch follows the metadata of a known instance", async () => {
+itInVirtualTime("consul.fetch follows the scheme in the metadata of a known instance", async () => {
   const { agent, call } = createSite();
-  for (const Meta of [{ version: "1" }, { version: "2" }, null]) {
+  for (const Meta of [{ scheme: "http" }, { scheme: "https" }, null]) {
     agent.list("web", [{ Meta }]);
     await sleep(100);
-    assert.deepEqual((await call()).endpoint.meta, Meta ?? {});
+    assert.deepEqual((await call()).security, Meta?.scheme === "https" ? "tls" : "none");
   }
 });
 
