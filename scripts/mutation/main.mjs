@@ -7,8 +7,9 @@ import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { sourcePaths } from "../gates/sources.mjs";
 import { installPackages } from "../setup/packages.mjs";
-import { filesBelow, portablePath, root } from "../setup/process.mjs";
+import { portablePath, root } from "../setup/process.mjs";
 import { runScript } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { bundleTests, filesEndingWith } from "../testing/bundle.mjs";
@@ -56,7 +57,7 @@ function parseOptions() {
 
 function sourcesBelow(path) {
   if (!existsSync(path)) throw new Error(`"${path}" is no area, folder or file\n${usage}`);
-  const files = statSync(path).isDirectory() ? filesBelow(path).map((file) => `${path}/${file}`) : [path];
+  const files = statSync(path).isDirectory() ? sourcePaths([path]) : [path];
   return files.filter((file) => /(?<!\.d)\.tsx?$/.test(file));
 }
 

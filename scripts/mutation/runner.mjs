@@ -18,6 +18,7 @@ const startMillisMax = 15_000;
 const outputPath = (name = "") => resolve(".build", "tests", name);
 const totalMillis = (tests) => tests.reduce((sum, { millis }) => sum + millis, 0);
 const logPathOf = (file) => outputPath(`${file}.jsonl`);
+const timeoutsPathOf = (file) => outputPath(`${file}.timeouts.json`);
 const readLog = (file) =>
   readFileSync(logPathOf(file), "utf8")
     .split("\n")
@@ -39,19 +40,11 @@ async function runFile(file, { flags = [], env }) {
 /** Runs some tests of one file, with a mutant or without. */
 function runTests(tests, mutantId = "") {
   const [{ file, name }] = tests;
-  const timeouts = readLog(file).filter((entry) => "millis" in entry);
-  const timeoutsPath = outputPath(`timeouts-${process.pid}.json`);
-  writeFileSync(
-    timeoutsPath,
-    JSON.stringify(
-      timeouts.sort((left, right) => left.millis - right.millis).map(({ name, millis }) => [name, timeoutMillisOf(millis)]),
-    ),
-  );
   return runFile(file, {
     flags: name === "" ? [] : tests.map(({ name }) => `--test-name-pattern=^${RegExp.escape(name)}$`),
     env: {
       __STRYKER_ACTIVE_MUTANT__: mutantId,
-      MUTATION_TIMEOUTS: timeoutsPath,
+      MUTATION_TIMEOUTS: timeoutsPathOf(file),
       TEST_TIMEOUT: String((timeoutMillisOf(totalMillis(tests)) + startMillisMax) / 1000),
     },
   });
@@ -81,7 +74,11 @@ async function dryRun(files) {
       NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "coverage.cjs"))}`,
     };
     const { status, output, seconds } = await runFile(file, { env });
-    for (const [name, entries] of Map.groupBy([{ name: "", millis: seconds * 1000 }, ...readLog(file)], ({ name }) => name)) {
+    const log = readLog(file);
+    // Of several tests with one name, the slowest comes last and sets the timeout.
+    const timed = log.filter((entry) => "millis" in entry).sort((left, right) => left.millis - right.millis);
+    writeFileSync(timeoutsPathOf(file), JSON.stringify(timed.map(({ name, millis }) => [name, timeoutMillisOf(millis)])));
+    for (const [name, entries] of Map.groupBy([{ name: "", millis: seconds * 1000 }, ...log], ({ name }) => name)) {
       const millis = Math.ceil(totalMillis(entries.filter((entry) => "millis" in entry)));
       const id = JSON.stringify({ file, name, millis });
       // These are the numbers of Stryker's TestStatus.
