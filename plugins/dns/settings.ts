@@ -59,6 +59,7 @@ export function settingsOf(config: AgentConfig): Settings {
 
 /** The settings that answer a question for this name. */
 export function settingsFor(labels: readonly string[], settings: Settings): Settings {
+  if (settings.zones.altDomain.length === 0) return settings;
   return (zoneOf(labels, settings.zones) === settings.zones.altDomain && settings.alt) || settings;
 }
 
