@@ -70,7 +70,8 @@ export function judge(job, { status, output }) {
   if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
   if (job.gate !== undefined) return result("passed");
   // Node 20 counts the other tests as skipped. Bun prints no summary of a file without such a test.
-  const hasEnded = runners[job.runner].counts.passed.test(output) || output.includes("matched 0 tests");
+  const hasEnded =
+    runners[job.runner].counts.passed.test(output) || (job.testName !== undefined && output.includes("matched 0 tests"));
   if (job.testName !== undefined && hasEnded && !output.includes("SKIPPED: "))
     return { verdict: "passed", counts: { ...counts, skipped: 0 } };
   // The exit code is 0, too, if the code under test ends the process.
