@@ -139,9 +139,15 @@ describe("a cluster with ACLs", () => {
   });
 
   it("deleting an ACL token ends its blocking queries with 403 in both datacenters", async () => {
-    await comesToSay("acl policy list", /shop:/, { at: far });
     const { accessor, token } = await newToken("-policy-name=shop", { at: far });
-    await comesToSay("kv put shop/open far", /^0 /, { at: far, token });
+    // A secondary asks the primary until it has its first copy, which may lack a newer token. So a
+    // request that succeeds does not show that the token has been replicated.
+    const { body: original } = await server.request("GET", `/v1/acl/token/${accessor}?token=${management}`);
+    await waitFor(
+      async () => JSON.parse((await far.request("GET", "/v1/acl/replication")).body).ReplicatedTokenIndex,
+      (index) => index >= JSON.parse(original).ModifyIndex,
+    );
+    await does("kv put shop/open far", { at: far, token });
     const watchers = [client, far].map((at) => at.request("GET", `/v1/kv/shop/open?index=999999&wait=2m&token=${token}`));
     // These reads take the same ways, behind the watchers.
     for (const at of [client, far]) await does("kv get shop/open", { at, token });
