@@ -1,8 +1,8 @@
 // Reads the public API of the package with the TypeScript compiler.
 import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
-import ts from "typescript";
 import { portablePath } from "../setup/process.mjs";
+import { ts } from "./typescript.mjs";
 
 let entries;
 

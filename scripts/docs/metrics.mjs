@@ -1,8 +1,9 @@
 // docs/reference/metrics.md. The metrics are found in the sources, as calls of the port `Metrics`.
-import ts from "typescript";
+
 import { sources } from "../gates/sources.mjs";
 import { readDescriptions } from "./descriptions.mjs";
 import { code, contents, fill, link, page } from "./markdown.mjs";
+import { ts } from "./typescript.mjs";
 
 const key = (name) => link(code(name), name, "configuration.md");
 

@@ -1,6 +1,7 @@
 // The list of all that the package promises to plugins: names and signatures, without comments.
-import ts from "typescript";
+
 import { readEntries } from "./declarations.mjs";
+import { ts } from "./typescript.mjs";
 
 const listFile = "scripts/gates/plugin-api.txt";
 const pluginEntries = ["proconsul/plugin", "proconsul/http", "proconsul/server"];

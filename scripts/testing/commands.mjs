@@ -11,8 +11,9 @@ const escapeRegExp = (text) => text.replace(/[$()*+./?[\\\]^{|}]/g, "\\$&");
  */
 const runners = {
   node: {
-    // Other jobs use the other cores, so threads for garbage collection would only add work.
-    args: ["--single-threaded-gc", "--enable-source-maps", "--test-reporter=spec"],
+    // Other jobs use the other cores, so threads for garbage collection would only add work. Most
+    // code of a test runs too briefly to repay inlining, the most costly part of V8's optimizer.
+    args: ["--single-threaded-gc", "--no-turbo-inlining", "--enable-source-maps", "--test-reporter=spec"],
     select: (name) => [`--test-name-pattern=${escapeRegExp(name)}`],
     counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
   },
@@ -50,6 +51,8 @@ export async function commandOf(job, bundle) {
     ...job.env,
   };
   if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env };
+  // This is meant for the build and the gates, and not for real Consul.
+  delete env.GOGC;
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
   const { args, select } = runners[job.runner];

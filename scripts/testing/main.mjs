@@ -154,6 +154,8 @@ await runScript("test", async () => {
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
   await installPackages({ dev: true });
+  // esbuild and the type checker are Go programs that keep most of what they allocate.
+  process.env.GOGC ??= "400";
   process.on("exit", () => {
     stopAllJobs();
     rmSync(outdir, { recursive: true, force: true });

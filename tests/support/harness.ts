@@ -55,10 +55,15 @@ const traps: readonly [object, string][] = [
   [globalThis, "queueMicrotask"],
 ];
 
+let isTrapSet = false;
+
 /**
  * Runs `act`. Any use of the time, a timer or randomness throws meanwhile, even within a library.
+ * Replacing globals is slow, so wrap a long loop of trapped steps in one more call.
  */
 export function trapAmbient<Result>(act: () => Result): Result {
+  if (isTrapSet) return act();
+  isTrapSet = true;
   const saved = traps.map(([owner, name]) => Object.getOwnPropertyDescriptor(owner, name));
   for (const [owner, name] of traps) {
     Object.defineProperty(owner, name, {
@@ -72,6 +77,7 @@ export function trapAmbient<Result>(act: () => Result): Result {
   try {
     return act();
   } finally {
+    isTrapSet = false;
     traps.forEach(([owner, name], at) => {
       const descriptor = saved[at];
       // An inherited property has no descriptor on the object itself. Delete the trap there.

@@ -175,7 +175,7 @@ describe("msgpack", () => {
   it("msgpack decode rejects millions of tiny values but accepts a dense service list", () => {
     const list = (length: number, item: readonly number[]): Uint8Array => {
       const bytes = new Uint8Array(5 + length * item.length);
-      for (let at = 5; at < bytes.length; at += item.length) bytes.set(item, at);
+      Buffer.from(bytes.buffer, 5).fill(Uint8Array.from(item));
       bytes.set([0xdd, length >>> 24, length >>> 16, length >>> 8, length]);
       return bytes;
     };

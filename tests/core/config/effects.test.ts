@@ -129,7 +129,7 @@ function users(): string {
 }
 
 describe("implemented config keys", () => {
-  const code = users();
+  const readFields = new Set(Array.from(users().matchAll(/[.{,]\s*(\w+)/g), ([, name]) => name));
   for (const row of configKeys.filter(({ status }) => status === "built")) {
     it(`config key ${row.key} changes a field that the agent reads`, async () => {
       const plain = await load();
@@ -137,7 +137,7 @@ describe("implemented config keys", () => {
       const fields = differences({ ...plain, warnings: [] }, { ...changed, warnings: [] });
       assert.notDeepEqual(fields, []);
       assert.ok(
-        fields.some((field) => new RegExp(`[.{,]\\s*${field}\\b`).test(code)),
+        fields.some((field) => readFields.has(field)),
         `nobody reads ${fields}`,
       );
     });

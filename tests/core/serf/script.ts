@@ -36,7 +36,7 @@ import { lanDefaults } from "../../../core/swim/config.ts";
 import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
-import { stepTrapped } from "../../support/harness.ts";
+import { stepTrapped, trapAmbient } from "../../support/harness.ts";
 import { bytesOfIp, durationOf, Hosts, type Options, splitCommand } from "../../support/member-script.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 
@@ -223,10 +223,12 @@ export class SerfScript {
 
   #pass(duration: number): void {
     const end = this.#now + duration;
-    for (let wake = this.#running().wakeAt; wake <= end; wake = this.#running().wakeAt) {
-      this.#now = Math.max(this.#now, wake);
-      this.#step({ kind: "wake" });
-    }
+    trapAmbient(() => {
+      for (let wake = this.#running().wakeAt; wake <= end; wake = this.#running().wakeAt) {
+        this.#now = Math.max(this.#now, wake);
+        this.#step({ kind: "wake" });
+      }
+    });
     this.#now = end;
   }
 
