@@ -1,9 +1,16 @@
 // The command line and the environment of a job, and the verdict on its result.
 import { join } from "node:path";
-import { isWindows, root } from "../setup/process.mjs";
+import { isWindows, root, thisRuntime } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 
 const escapeRegExp = (text) => text.replace(/[$()*+./?[\\\]^{|}]/g, "\\$&");
+
+/**
+ * Node 20 has only V8's most costly optimizer, which would take a third of the CPU time of a unit
+ * test. Most code of a test runs too briefly to repay that. Later releases refuse the second flag.
+ */
+const optimizerFlags =
+  thisRuntime === "node" && process.version.startsWith("v20.") ? ["--no-turbo-inlining", "--interrupt-budget=1500000"] : [];
 
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
@@ -11,9 +18,8 @@ const escapeRegExp = (text) => text.replace(/[$()*+./?[\\\]^{|}]/g, "\\$&");
  */
 const runners = {
   node: {
-    // Other jobs use the other cores, so threads for garbage collection would only add work. Most
-    // code of a test runs too briefly to repay inlining, the most costly part of V8's optimizer.
-    args: ["--single-threaded-gc", "--no-turbo-inlining", "--enable-source-maps", "--test-reporter=spec"],
+    // Other jobs use the other cores, so threads for garbage collection would only add work.
+    args: ["--single-threaded-gc", ...optimizerFlags, "--enable-source-maps", "--test-reporter=spec"],
     select: (name) => [`--test-name-pattern=${escapeRegExp(name)}`],
     counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
   },

@@ -112,6 +112,21 @@ const rows = [
   { files: /^(?:library|examples|bench)\//, once: "default", everywhere: "long", group: "library" },
 ];
 
+/**
+ * The first two groups often wait. The others compute, and the longest comes first, because it
+ * would otherwise keep one core busy after all else has ended.
+ */
+const groupOrder = [
+  "plugins/auto-join",
+  "adapters",
+  "plugins",
+  "core",
+  "core/agent",
+  "simulations",
+  "adapters/client",
+  "library",
+];
+
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
 const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
@@ -152,10 +167,8 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
   });
   const idle = filters.find((filter) => !jobs.some((job) => job.tests.some((test) => matches(test, filter))));
   if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
-  // Groups compute, so they follow the single files. A large one that started last would keep one
-  // core busy after all else has ended.
-  const rankOf = ({ tests }) => (tests.length === 1 ? 0 : 1 / tests.length);
-  jobs.sort((left, right) => rankOf(left) - rankOf(right));
+  // Single files have the index -1, and so come first.
+  jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
   const gateNames = filters.length > 0 ? [] : tier === "default" ? defaultGates : Object.keys(gates);
   const all = [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
   if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
