@@ -4,8 +4,11 @@
  * that is free in one place would be another owner's row in the other.
  */
 
-/** Go maps each character by itself. JavaScript makes two of İ, and looks at what follows Σ. */
-const irregular = /[İΣ\p{Cs}]/gu;
+/**
+ * Go maps each character by itself. JavaScript makes two of İ, and looks at what follows Σ. The
+ * escapes keep the built program in ASCII, of which an engine stores one byte for each character.
+ */
+const irregular = /[\u0130\u03a3\p{Cs}]/gu;
 const regular: Readonly<Record<string, string>> = { İ: "i", Σ: "σ" };
 /**
  * The ranges with all capital letters of Unicode 15, which Go has. Runtimes differ in the later

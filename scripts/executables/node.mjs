@@ -1,5 +1,6 @@
 import { chmodSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { run } from "../setup/process.mjs";
 
 /** Node looks for this text in its own file to learn whether it carries a program. */
@@ -36,7 +37,12 @@ export async function buildWithNode({ target, scratch, output }) {
     banner: { js: quietRequire },
     logLevel: "error",
   });
+  // An earlier release may ignore this setting. V8 accepts a code cache only with the flags that it
+  // was made with.
+  const { memoryFlags } = await import(pathToFileURL(resolve("dist/node-flags.mjs")));
+  const execArgv = Number.parseInt(process.versions.node, 10) >= 25 ? memoryFlags : [];
   const settings = {
+    execArgv,
     main: "consul.cjs",
     output: "program.blob",
     useCodeCache: true,
@@ -44,7 +50,7 @@ export async function buildWithNode({ target, scratch, output }) {
     assets: target.startsWith("linux") ? { "koffi.node": koffiFor(target) } : {},
   };
   writeFileSync(join(scratch, "settings.json"), JSON.stringify(settings));
-  run(process.execPath, ["--experimental-sea-config", "settings.json"], { cwd: scratch });
+  run(process.execPath, [...execArgv, "--experimental-sea-config", "settings.json"], { cwd: scratch });
 
   copyFileSync(process.execPath, output);
   chmodSync(output, 0o755);

@@ -1,11 +1,13 @@
 /** scripts/executable. scripts/test also runs a part of tests/program with what it builds. */
-import { readFileSync, statSync } from "node:fs";
+import { isAscii } from "node:buffer";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { memoryFlags } from "../../adapters/node/launcher/node-flags.ts";
 import { median } from "../bench/side-by-side/figures.ts";
 import { memoryOf } from "../bench/side-by-side/process.ts";
 import { builtExecutable } from "../support/executable.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, root, run } from "../support/program.ts";
+import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 
 async function millisOfVersion(command: string): Promise<number> {
   const took: number[] = [];
@@ -39,6 +41,24 @@ describe("scripts/executable", () => {
         await agent.stop();
       }
     });
+
+  it("Node's executable runs an agent with the flags that save memory, and accepts its code cache", async () => {
+    const plugin = join(temporaryFolder(), "flags.mjs");
+    writeFileSync(plugin, 'console.log("flags:", ...process.execArgv); export default { name: "flags", discover: () => [] };');
+    const agent = await RunningAgent.start({ command: await builtExecutable("node"), args: ["-dev", `-plugin=${plugin}`] });
+    await agent.stop();
+    const flags = Number.parseInt(process.versions.node, 10) >= 25 ? memoryFlags : [];
+    assert.ok(agent.output.includes(`${["flags:", ...flags].join(" ")}\n`), agent.output);
+    assert.doesNotMatch(agent.output, /code cache/i);
+  });
+
+  it("the program's code is ASCII, so that an executable keeps one byte for each character", () => {
+    const chunks = readdirSync(join(root, "dist/chunks")).filter((name) => /^(?!web-).*\.mjs$/.test(name));
+    assert.deepEqual(
+      chunks.filter((name) => !isAscii(readFileSync(join(root, "dist/chunks", name)))),
+      [],
+    );
+  });
 
   it("scripts/executable cross-compiles for linux-arm64-musl", async () => {
     const file = readFileSync(await builtExecutable("bun", "linux-arm64-musl"));

@@ -3,16 +3,18 @@ import { readOptionalText } from "../../node-api/permissions.ts";
 import { isLongRunning } from "./long-running.ts";
 
 /**
- * The flags of Node for the arguments of `consul`. Short commands get none, because any such flag
- * slows the start of Node.
- *
  * A small young generation is no slower, and 5,000 waiting clients need a third less memory. V8
  * would let the old generation grow to four times its live data before it collects, and its four
  * helper threads would crowd out the main one on a small machine.
  */
+export const memoryFlags = ["--v8-pool-size=1", "--heap-growing-percent=50", "--max-semi-space-size=4"];
+
+/**
+ * The flags of Node for the arguments of `consul`. Short commands get none, because any such flag
+ * slows the start of Node.
+ */
 export function nodeFlags(args: readonly string[]): string[] {
-  if (!isLongRunning(args)) return [];
-  return ["--v8-pool-size=1", "--heap-growing-percent=50", "--max-semi-space-size=4", ...heapFlags()];
+  return isLongRunning(args) ? [...memoryFlags, ...heapFlags()] : [];
 }
 
 /** A control group of version 1 that has no limit reports far more than this. */

@@ -1,9 +1,11 @@
 /** A server of a few lines on the agent's runtime. It shows what the runtime alone costs. */
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { memoryFlags } from "../../../adapters/node/launcher/node-flags.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 export interface Server {
@@ -13,7 +15,7 @@ export interface Server {
 
 /** The flags of the agent that bear on the bare server. */
 const flagsByRuntime: Readonly<Record<string, readonly string[]>> = {
-  node: ["--v8-pool-size=1", "--heap-growing-percent=50", "--max-semi-space-size=4"],
+  node: memoryFlags,
   bun: [],
   deno: ["run", "--allow-all"],
 };
