@@ -228,7 +228,11 @@ describe("consul.fetch and the Fetch standard", () => {
     form.append("a", bun?.file(import.meta.filename).slice(0, 1) ?? new File(["a"], "private"), "public");
     assert.match(await post(form), /filename="public"/);
     assert.match(await post({ getAll() {}, [Symbol.iterator]: () => [["untagged", "a"]].values() }), /name="untagged"/);
-    if (bun && existsSync("/proc/version")) assert.match(await post(bun.file("/proc/version")), /Linux/);
+    if (!bun || !existsSync("/proc/version")) return;
+    // The kernel generates this file, and reports its size as 0.
+    assert.match(await post(bun.file("/proc/version")), /Linux/);
+    form.set("a", bun.file("/proc/version"));
+    assert.match(await post(form), /Linux/);
   });
 
   it("consul.fetch joins cookies with a semicolon, and returns all of many headers", async () => {

@@ -52,7 +52,7 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
 function needsBunEncoder(form: FormData): boolean {
   const probe = new FormData();
   probe.set("file", new File([], "own"), "given");
-  const hasUnknownSize = (value: FormDataEntryValue) => value instanceof Blob && [0, Infinity].includes(value.slice().size);
+  const hasUnknownSize = (value: FormDataEntryValue) => value instanceof Blob && [0, Infinity].includes(value.size);
   return (probe.get("file") as File).name !== "given" || [...form.values()].some(hasUnknownSize);
 }
 
