@@ -23,7 +23,6 @@ export class Http1Connection implements Connection {
     this.socket = socket;
     this.agent = createSocketAgent(socket, () => {
       this.requests = 0;
-      socket.resume().unref();
     });
     // Bytes between two requests, such as a 408, must not become the next response.
     socket.on("data", () => this.requests === 0 && this.close());
