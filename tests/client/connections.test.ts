@@ -10,10 +10,13 @@ import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { createClient, type FetchClientOptions } from "../../adapters/client/mesh/fetch.ts";
 import { platform } from "../../adapters/client/mesh/platform.ts";
+import type { Route } from "../../adapters/client/node-http/dial.ts";
+import { Pool } from "../../adapters/client/node-http/pool.ts";
 import { FakeAgent, range, recordEvents } from "../adapters/client/fake-agent.ts";
 import { replace } from "../adapters/client/scripted/virtual-time.ts";
 import { assert, type Cleanup, it, itExceptOn, itWithCleanup } from "../support/harness.ts";
 import { root, temporaryFolder } from "../support/system.ts";
+import { createRuntime } from "../support/this-runtime.ts";
 import { settle } from "../support/virtual-clock.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
@@ -172,6 +175,31 @@ for (const [announced, millis] of [
     else sockets[1]!.write("HTTP/1.1 408 Timeout\r\n\r\n");
     await closed;
   });
+
+itWithCleanup("the client frees closed connections while another one to the same server stays in use", async (test) => {
+  const { port } = await listen(test, http.createServer());
+  const route = { key: "web", address: { host: "127.0.0.1", port }, connectTimeout: waitLimit } as Route;
+  const pool = new Pool();
+  test.after(() => pool.close());
+  const inUse = await pool.acquireHttp1(route);
+  const openAndClose = async (): Promise<WeakRef<object>> => {
+    const connection = await pool.acquireHttp1(route);
+    connection.close();
+    return new WeakRef(connection);
+  };
+  const references = await Promise.all(range(20).map(openAndClose));
+  pool.closeIdle();
+  const { memory } = createRuntime();
+  const countAlive = async (): Promise<number> => {
+    // A WeakRef keeps its target until the end of the task that has used it.
+    await settle();
+    memory?.collect();
+    return references.filter((reference) => reference.deref() !== undefined).length;
+  };
+  // A conservative collector may keep a few.
+  await waitFor(countAlive, (alive) => alive < references.length / 2);
+  assert.deepEqual(inUse.isClosed, false);
+});
 
 itWithCleanup(
   "consul.fetch and httpAgent() show the certificate of the option tls, and its servername is the Host",
