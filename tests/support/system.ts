@@ -7,6 +7,9 @@ import { delimiter, join } from "node:path";
 /** The root of the clone. A bundle lies in another folder than this file, and gets TEST_ROOT. */
 export const root = process.env["TEST_ROOT"] ?? join(import.meta.dirname, "../..");
 
+// In a terminal, `node --test` sets this, which would colour the output of programs under test.
+delete process.env["FORCE_COLOR"];
+
 /**
  * A second address of this machine, where a test may use one. macOS has only 127.0.0.1, so the
  * default tier does without.
@@ -57,8 +60,11 @@ export function run(
   args: readonly string[],
   options: { readonly stdin?: string; readonly env?: Record<string, string>; readonly cwd?: string } = {},
 ): Promise<Finished> {
+  const env = { ...process.env, ...options.env };
+  // `node --test` sets this. Tests within the command would take themselves for a part of that run.
+  delete env["NODE_TEST_CONTEXT"];
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { cwd: options.cwd ?? tmpdir(), env: { ...process.env, ...options.env } });
+    const child = spawn(command, args, { cwd: options.cwd ?? tmpdir(), env });
     let stdout = "";
     let stderr = "";
     child.stdout.on("data", (chunk) => (stdout += chunk));
