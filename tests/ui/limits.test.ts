@@ -2,11 +2,14 @@
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { after, before } from "node:test";
 import { gzipSync } from "node:zlib";
+import { build } from "esbuild";
 import type { Page } from "playwright-core";
-import { bundle } from "../../plugins/ui/bundle.ts";
+import type { Bundle } from "../../plugins/ui/bundle.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/system.ts";
 import { accessible, needsChromium, sees, timed, visit } from "./support/browser.ts";
 import { heading, lists, press } from "./support/hands.ts";
 import { hostile } from "./support/hostile.ts";
@@ -23,6 +26,13 @@ const filesOfFirstPage = (page: Page): Promise<string[]> =>
       .map(({ name }) => name);
   });
 
+/** Builds the page as the program's build does, because the sources hold none. */
+async function buildPage(): Promise<Bundle> {
+  const { embedPage } = await import(join(root, "scripts/build/page.mjs"));
+  const { outputFiles } = await build({ entryPoints: [join(root, "plugins/ui/bundle.ts")], plugins: [embedPage], write: false });
+  return (await import(`data:text/javascript,${encodeURIComponent(outputFiles[0]!.text)}`)).bundle;
+}
+
 describe("limits of the web UI", needsChromium, () => {
   let site: Site;
   const register = (Service: string, Node = "box") =>
@@ -38,8 +48,9 @@ describe("limits of the web UI", needsChromium, () => {
       await heading(page, "Both services are passing");
       await measureOpening(page, "while the browser starts");
       const loaded = await filesOfFirstPage(page);
+      const { files } = await buildPage();
       const bytes = (wanted: (file: string) => boolean) =>
-        Object.entries(bundle!.files).reduce(
+        Object.entries(files).reduce(
           (sum, [file, content]) => sum + (wanted(file) ? Buffer.byteLength(content, "base64") : 0),
           0,
         );
