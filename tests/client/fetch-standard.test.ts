@@ -231,6 +231,8 @@ describe("consul.fetch and the Fetch standard", () => {
     if (!bun || !existsSync("/proc/version")) return;
     // The kernel generates this file, and reports its size as 0.
     assert.match(await post(bun.file("/proc/version")), /Linux/);
+    // Before 1.5, Bun's own encoder sends it as an empty file.
+    if (process.versions["bun"]?.startsWith("1.4.")) return;
     form.set("a", bun.file("/proc/version"));
     assert.match(await post(form), /Linux/);
   });
