@@ -23,6 +23,7 @@ const blocks: readonly [block: string, ...headers: Header[]][] = [
     ["date", "Mon, 21 Oct 2013 20:13:21 GMT"],
     ["location", "https://www.example.com"],
   ],
+  ["8785", [":scheme", "https"], [":path", "/index.html"]],
   ["00889acac8b21234da8f0130", ["grpc-status", "0"]],
 ];
 

@@ -30,6 +30,10 @@ describe("lzw", () => {
     });
   }
 
+  it("LZW round-trips content that ends with any single byte, also with zero", () => {
+    for (let byte = 0; byte < 256; byte++) assert.deepEqual(lzwDecode(lzwEncode(Uint8Array.of(byte)), 1), Uint8Array.of(byte));
+  });
+
   it("LZW round-trips random content with and without a leading clear code", () => {
     const content = fc.oneof(
       fc.uint8Array({ maxLength: 2000 }),

@@ -78,6 +78,12 @@ describe("msgpack", () => {
     assert.equal(toHex(encode(new Uint8Array(8), { dialect: "new" })), "c4080000000000000000");
   });
 
+  it("msgpack encodes a length in the next larger form from 256 and from 65,536 on", () => {
+    const heads = { d9ff: 255, da0100: 256, daffff: 65_535, db00010000: 65_536 };
+    for (const [head, length] of Object.entries(heads))
+      assert.equal(toHex(encode("x".repeat(length), { dialect: "new" }).subarray(0, -length)), head);
+  });
+
   it("msgpack encodes struct keys in ascending order and omits undefined fields", () => {
     assert.equal(hexOf({ b: 1, a: null, c: undefined }), "82a161c0a16201");
   });
