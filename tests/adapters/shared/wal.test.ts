@@ -7,6 +7,7 @@ import {
   scanSegment,
 } from "../../../adapters/shared/wal.ts";
 import { encodeBatch, type WalBatch } from "../../../adapters/shared/wal-batch.ts";
+import { crc32 } from "../../../core/codec/checksums.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
@@ -76,6 +77,33 @@ describe("the WAL format", () => {
     const bytes = segmentOf([{ entries: [{ index: 1, term: 1, type: 0, data }] }]);
     bytes.fill(0, begin + 64, begin + 128);
     assert.equal(scanSegment(bytes, header).kind, "torn");
+  });
+
+  it("WAL scanSegment reports a record that passes its checksum but is no batch as corrupt", () => {
+    const record = encodeRecord(Uint8Array.of(0xff), header.firstSequence, begin, header);
+    const scanned = scanSegment(concat([encodeSegmentHeader(header), record]), header);
+    assert.deepEqual([scanned.kind, scanned.kind === "corrupt" && scanned.at], ["corrupt", begin]);
+  });
+
+  it("WAL scanSegment reports a torn record as torn even if a copy of an earlier record follows it", () => {
+    const earlier = encodeRecord(encodeBatch({ entries: [] }), header.firstSequence - 1, begin, header);
+    assert.equal(scanSegment(concat([segmentOf([]).subarray(0, begin + 64), earlier]), header).kind, "torn");
+  });
+
+  it("a WAL segment's header is damaged if it passes its checksum but has an impossible field", () => {
+    const changes: Record<string, (view: DataView) => void> = {
+      magic: (view) => view.setUint32(0, 1),
+      number: (view) => view.setFloat64(8, -1),
+      firstSequence: (view) => view.setFloat64(16, 0.5),
+      sectorBytes: (view) => view.setUint32(32, 100),
+    };
+    for (const [field, change] of Object.entries(changes)) {
+      const bytes = encodeSegmentHeader(header);
+      const view = new DataView(bytes.buffer);
+      change(view);
+      view.setUint32(bytes.length - 4, crc32(bytes.subarray(0, -4)));
+      assert.deepEqual(decodeSegmentHeader(bytes), { kind: "damaged" }, field);
+    }
   });
 
   it("the WAL and snapshot header decoders never throw on random bytes", () => {
