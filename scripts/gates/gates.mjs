@@ -40,6 +40,10 @@ export const gates = {
     "lint and format": () => run(scriptCommand(biome, "check", "--error-on-warnings", "--max-diagnostics=30")),
   },
   style: {
+    async "functions of at most 70 lines"() {
+      const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
+      return search([...program(), ...sources(["playground", "tests/simulator"], /\.tsx?$/)], longFunctions, plantedLongFunction);
+    },
     "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
     "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
     "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
