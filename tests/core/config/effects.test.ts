@@ -123,6 +123,7 @@ function differences(left: unknown, right: unknown, name = ""): readonly string[
 function users(): string {
   return ["core", "adapters", "plugins"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)))
+    .map((file) => file.replaceAll("\\", "/"))
     .filter((file) => file.endsWith(".ts") && !file.startsWith("core/config/") && !file.endsWith("routes/agent-config.ts"))
     .map((file) => readFileSync(join(root, file), "utf8").replace(/\/\*\*[\s\S]*?\*\//g, ""))
     .join("\n");
