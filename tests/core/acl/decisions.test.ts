@@ -29,6 +29,7 @@ describe("ACL decisions", () => {
     ["allow", "", "key:a:write operator::write intention:*:read intention:*:write", "acl::read"],
     ["deny", "key:a:list", "key:a:read key:a:list", "key:a:write"],
     ["deny", "key:a:read key_prefix:a:write", "key:ab:write key:ab:write-prefix", "key:a:list key:a:write-prefix"],
+    ["allow", "key:*a:deny key_prefix:a:read", "key:a:read key:*ab:write", "key:*a:read key:ab:write"],
     ["deny", "agent:A:read query:A:read session:A:read event:A:read", "agent:a:read query:a:read session:a:read", "event:a:read"],
     [
       "deny",

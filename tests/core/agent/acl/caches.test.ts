@@ -3,6 +3,7 @@ import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { settle } from "../../../support/virtual-clock.ts";
 import { crypto, deleteTree, Fixture, set } from "./fixture.ts";
 
 const keys = { kind: "kvKeys", prefix: "", separator: "" } as const;
@@ -17,6 +18,36 @@ describe("the ACL caches", () => {
     const before = fixture.cacheBudget.bytes;
     await new CallerFactory(optionsOf(fixture)).of(grants ?? assert.fail("the token is unknown"));
     assert.ok(fixture.cacheBudget.bytes - before > 4 * 3000);
+  });
+
+  it("the filtered catalog of each set of ACL permissions counts towards the cache budget", async () => {
+    const fixture = new Fixture();
+    fixture.grant("t", "key:a:read");
+    const caller = await fixture.acl.resolve("t");
+    const before = fixture.cacheBudget.bytes;
+    new FilteredCatalogs(optionsOf(fixture)).of(caller);
+    assert.ok(fixture.cacheBudget.bytes > before);
+  });
+
+  it("the ACL caches shrink after a token is deleted whose blocking query has ended", async () => {
+    const fixture = new Fixture();
+    const readPrefixes = async (token: string, count: number) => {
+      for (let at = 0; at < count; at++)
+        await fixture.aclStore.read({ ...keys, prefix: `${at}` }, { token, consistency: "default" });
+    };
+    fixture.grant("old", "key:a:read");
+    fixture.grant("new", "key:b:read");
+    const waiting = fixture.read("old", keys, fixture.catalog.lastIndex);
+    await settle();
+    fixture.apply(set("a"));
+    await waiting;
+    // The caches keep 2,048 answers however idle they are, and free the others as new ones arrive.
+    await readPrefixes("old", 2200);
+    fixture.apply({ kind: "aclDelete", table: "tokens", id: "id-old" });
+    fixture.clock.skip(10_000);
+    const before = fixture.cacheBudget.bytes;
+    await readPrefixes("new", 50);
+    assert.ok(fixture.cacheBudget.bytes < before, `${before} bytes, then ${fixture.cacheBudget.bytes}`);
   });
 
   it("a response that tokens with different permissions can share counts towards the cache budget", async () => {

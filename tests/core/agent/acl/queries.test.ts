@@ -169,6 +169,12 @@ describe("ACL-filtered answers", () => {
       }
   });
 
+  it("an empty list of all sessions is not marked as filtered", async () => {
+    const fixture = new Fixture();
+    fixture.grant("t", "session:n1:read");
+    assert.ok(!(await read(fixture, { kind: "sessions" })).meta.isFiltered);
+  });
+
   const getService = (id: string, service: string) => serviceOp("get", serviceFields(id, { service }));
   const getCheck = (id: string, serviceId = "") => checkOp("get", checkFields(id, { serviceId }));
   for (const [title, op, outcomeByRules] of [
@@ -281,6 +287,38 @@ describe("the index of an ACL-filtered answer", () => {
     assert.equal((await read(fixture, query)).meta.index, index);
   });
 
+  it("a hidden change does not wake a blocking query whose index is above that of its ACL-filtered answer", async () => {
+    const fixture = fixtureWith(...rules);
+    const query = { kind: "configEntry", entryKind: "service-defaults", name: "web" } as const;
+    const { index } = (await read(fixture, query)).meta;
+    const waiting = fixture.read("t", query, fixture.catalog.lastIndex);
+    await settle();
+    fixture.apply(putDefaults("db"));
+    await fixture.clock.advance(2 * waitMillis);
+    assert.equal((await waiting).meta.index, index);
+  });
+
+  it("the ACL-filtered index moves when removing a hidden node makes the beginning of a visible ID unique", async () => {
+    const fixture = fixtureWith(...rules);
+    const query = { kind: "nodeServices", node: uuid.slice(0, -2) } as const;
+    fixture.apply(removeService("web"), registration("n3", { id: uuid.replace(/0$/, "3") }));
+    const before = await read(fixture, query);
+    fixture.apply(deregistration("n3"));
+    const after = await read(fixture, query);
+    assert.notDeepEqual(after.result, before.result);
+    assert.ok(after.meta.index > before.meta.index);
+  });
+
+  it("the cursor of ACL-filtered changes stays at a hidden change, and passes a visible one", async () => {
+    const fixture = fixtureWith(...rules);
+    const index = fixture.catalog.lastIndex;
+    const query = { kind: "changes", after: { index } } as const;
+    fixture.apply(set("a/2", "hidden"));
+    assert.equal((await read(fixture, query)).meta.index, index);
+    fixture.apply(set("a/1", "visible"));
+    assert.equal((await read(fixture, query)).meta.index, fixture.catalog.lastIndex);
+  });
+
   it("a blocking query keeps its ACL-filtered index if a key came and went since the last read", async () => {
     const fixture = fixtureWith("key:a/1:read key:a/3:read");
     const { index } = (await read(fixture, keys)).meta;
@@ -373,6 +411,19 @@ describe("requests to AclStore", () => {
     await settle();
     cancel.abort();
     await assert.rejects(waiting);
+  });
+
+  it("a blocking query returns a long answer without further waiting when its token's permissions change", async () => {
+    const fixture = fixtureWith();
+    fixture.apply(...Array.from({ length: singleTurnRowsMax + 1 }, (_, at) => set(`a/x${at}`)));
+    let answer: unknown;
+    void fixture.read("t", keys, fixture.catalog.lastIndex).then(({ rendered }) => (answer = rendered));
+    await settle();
+    await fixture.clock.advance(100);
+    fixture.grant("t", "key:a/1:read");
+    await settle();
+    await fixture.clock.advance(100);
+    assert.deepEqual(answer, { result: ["a/1"], isLong: true });
   });
 
   it("tokens that may read all rows of a query share one response, and other errors stay what they are", async () => {

@@ -252,6 +252,13 @@ describe("registrations that are authorized when the log entry is applied", () =
     });
   }
 
+  it("ACLs deny a check for another service's instance whose ID is the name of the registered service", async () => {
+    const fixture = fixtureWith("node:n1:write service:web:write");
+    fixture.apply(onN1("n1", { service: serviceFields("web", { service: "bank" }) }));
+    const command = onN1("n1", { service: { ...web, id: "web-2" }, checks: [checkFields("c", { serviceId: "web" })] });
+    await assert.rejects(fixture.aclStore.write(command, asT), /'service:write'$/);
+  });
+
   it("AclStore lets a registration replace another service when the token may write both", async () => {
     const fixture = fixtureWith("node:n1:write service_prefix::write");
     assert.deepEqual(await fixture.aclStore.write(replacingDb, asT), { kind: "done" });
