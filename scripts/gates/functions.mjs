@@ -7,7 +7,6 @@ export const plantedLongFunction = `function long() {\n${"  step();\n".repeat(li
 
 /** Names each function that is longer, as "file:line: name has N lines". */
 export function longFunctions({ file, text }) {
-  if (!hasLongBlock(text.split("\n"))) return [];
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest);
   const lineOf = (position) => source.getLineAndCharacterOfPosition(position).line;
   const found = [];
@@ -23,20 +22,4 @@ export function longFunctions({ file, text }) {
   };
   visit(source);
   return found;
-}
-
-/**
- * Parsing every file would take seconds. In formatted code, the lines inside a function are
- * indented further than its first one, or close a bracket. Only a template's lines need not be.
- */
-function hasLongBlock(lines) {
-  const depths = lines.map((line) => line.search(/\S/));
-  const isInside = (at, depth) => depths[at] === -1 || depths[at] > depth || /^\s*[)\]}>]/.test(lines[at] ?? "");
-  return lines.some((line, first) => {
-    if (line.split("`").length % 2 === 0) return true;
-    if (depths[first] === -1 || /^(?:export )?(?:class|interface) /.test(line)) return false;
-    let at = first + 1;
-    while (at < first + linesMax && isInside(at, depths[first])) at++;
-    return at === first + linesMax;
-  });
 }
