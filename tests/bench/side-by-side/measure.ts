@@ -16,6 +16,7 @@ import { dns } from "./dns.ts";
 import { fairness } from "./fairness.ts";
 import { fetchByName } from "./fetch.ts";
 import type { Figure } from "./figures.ts";
+import { fleet, quiet } from "./fleet.ts";
 import { follow } from "./follow.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
@@ -57,6 +58,8 @@ const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGene
   acl,
   fairness,
   cluster,
+  fleet,
+  quiet,
   scale: atScale,
 };
 

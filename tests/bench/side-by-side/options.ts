@@ -5,9 +5,11 @@ import { RunningAgent, request, temporaryFolder } from "../../support/program.ts
 export interface BenchOptions {
   /** The command that starts an agent. */
   readonly command: string;
+  /** The real Consul of this comparison. */
+  readonly consul: string;
   /** The duration of each period of load. */
   readonly seconds: number;
-  /** The size of the production workload. Scale 1 has 5,000 nodes. */
+  /** Scale 1 has 5,000 nodes in the production workload, and 120 client agents in the fleet. */
   readonly scale: number;
   /** Decides the catalog and the requests of the production workload. */
   readonly seed: number;

@@ -46,6 +46,8 @@ const families = [
   "acl",
   "fairness",
   "cluster",
+  "fleet",
+  "quiet",
   "scale",
 ] as const;
 export type FamilyName = (typeof families)[number];
@@ -203,7 +205,8 @@ const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((na
 }));
 for (const { name } of subjects)
   execFileSync(join(root, "scripts/prepare"), { env: { ...process.env, CONSUL_RUNTIME: name }, stdio: ["ignore", 2, 2] });
-subjects.push(consulSubject(given.consul));
+const original = consulSubject(given.consul);
+subjects.push(original);
 
 function consulSubject(path: string | undefined): Subject {
   const peer = path === undefined ? findPeer("consul") : { path };
@@ -225,8 +228,9 @@ interface Measurement {
 }
 
 function measurementsOf(family: FamilyName): Measurement[] {
-  if (![...scaled, "scale"].includes(family)) return [{ family, scale: 1, prefix: "" }];
-  return (family === "scale" ? (scales ?? [1]) : productionScales).map((scale) => ({
+  const isScaleOneByDefault = family === "scale" || family === "fleet";
+  if (!isScaleOneByDefault && !scaled.some((name) => name === family)) return [{ family, scale: 1, prefix: "" }];
+  return (isScaleOneByDefault ? (scales ?? [1]) : productionScales).map((scale) => ({
     family,
     scale,
     prefix: `scale ${scale}, `,
@@ -240,7 +244,7 @@ async function* measureAndReport(round: number, { family, scale, prefix }: Measu
   if (interrupted || (family === "scale" && subject.name === peerName)) return;
   console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
   const take = (figure: Figure): void => figures.add(subject.name, { ...figure, name: prefix + figure.name });
-  const failure = yield* measure(family, subject, { seconds, scale, seed, warmUpSeconds }, take);
+  const failure = yield* measure(family, subject, { consul: original.command, seconds, scale, seed, warmUpSeconds }, take);
   if (failure === undefined || interrupted) return;
   failures++;
   console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
