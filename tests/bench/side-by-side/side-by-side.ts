@@ -52,6 +52,7 @@ const families = [
 ] as const;
 export type FamilyName = (typeof families)[number];
 const runtimes = ["node", "bun", "deno"] as const;
+const executables = ["node-executable", "bun-executable"] as const;
 
 /**
  * The time limit for a measurement in seconds, without its periods of load. A measurement that
@@ -198,15 +199,20 @@ const only = given.only?.split(",").flatMap((name) => (name === "production" ? p
 // The family `scale` takes gigabytes, so it runs only if it is named.
 const measured = chosen("only", families, only?.join(",")).filter((family) => family !== "scale" || only !== undefined);
 if (given.plot !== undefined && !measured.includes("production-cluster")) refuse("--plot needs the family production-cluster");
-const subjects: Subject[] = chosen("runtimes", runtimes, given.runtimes).map((name) => ({
-  name,
-  command: join(root, "scripts/consul"),
-  environment: { CONSUL_RUNTIME: name },
-}));
-for (const { name } of subjects)
-  execFileSync(join(root, "scripts/prepare"), { env: { ...process.env, CONSUL_RUNTIME: name }, stdio: ["ignore", 2, 2] });
+const subjects = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(",")).map(buildSubject);
 const original = consulSubject(given.consul);
 subjects.push(original);
+
+function buildSubject(name: string): Subject {
+  const runtime = name.replace(/-executable$/, "");
+  const environment = { CONSUL_RUNTIME: runtime };
+  const env = { ...process.env, ...environment };
+  execFileSync(join(root, "scripts/prepare"), { env, stdio: ["ignore", 2, 2] });
+  if (name === runtime) return { name, command: join(root, "scripts/consul"), environment };
+  const path = execFileSync(join(root, "scripts/executable"), [runtime], { env, encoding: "utf8", stdio: ["ignore", "pipe", 2] });
+  // Like Consul, an executable runs no scripts, so it has no rows for a bare socket.
+  return { name, command: path.trim(), environment: { CONSUL_RUNTIME: "" } };
+}
 
 function consulSubject(path: string | undefined): Subject {
   const peer = path === undefined ? findPeer("consul") : { path };
