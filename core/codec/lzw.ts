@@ -21,6 +21,8 @@ const codesMax = 1 << widthMax;
 const lastCode = codesMax - 1;
 /** Shorter strings are copied byte by byte, which is faster for them. */
 const copiedMin = 32;
+/** 2³² divided by the golden ratio, for multiplicative hashing (Knuth, TAOCP 6.4). */
+const hashMultiplier = 0x9e3779b9 | 0;
 
 /** Compresses all of `plain`. Never fails; the result may be longer than the input. */
 export function lzwEncode(plain: Bytes, options: { readonly leadingClear: boolean } = { leadingClear: true }): Bytes {
@@ -35,15 +37,12 @@ export function* lzwEncodeInSteps(plain: Bytes, leadingClear = true): Steps<Byte
   // At worst 12 bits per byte, a clear code for every 3,837 codes, and the first and last codes.
   const packed = new BitWriter(Math.ceil(plain.length * 1.51) + 8);
   if (leadingClear || plain.length === 0) packed.write(clearCode, widthMin);
-  const encoder = new Encoder(packed);
-  let prefix = -1;
+  const encoder = new Encoder(packed, plain.length);
   for (let at = 0; at < plain.length; at += bytesBetweenPauses) {
     if (at > 0) yield;
-    for (const byte of plain.subarray(at, at + bytesBetweenPauses)) prefix = prefix < 0 ? byte : encoder.extend(prefix, byte);
+    encoder.add(plain, at, Math.min(plain.length, at + bytesBetweenPauses));
   }
-  if (prefix >= 0) encoder.emit(prefix);
-  packed.write(endCode, encoder.width);
-  return packed.finish();
+  return encoder.finish();
 }
 
 /** About a millisecond of work, in bytes that are read and written. */
@@ -66,8 +65,9 @@ export function* lzwDecodeInSteps(
 ): Steps<Bytes | undefined> {
   const out = new Output(Math.min(bytesMax, Math.max(64, packed.length * 4)), bytesMax);
   let [charged, pauseAt] = [0, decodedBetweenPauses];
-  const starts = new Uint32Array(codesMax);
-  const lengths = new Uint32Array(codesMax);
+  // Each code takes more than a byte and assigns at most one other, so a packet needs few entries.
+  const starts = new Uint32Array(Math.min(codesMax, endCode + 1 + packed.length));
+  const lengths = new Uint32Array(starts.length);
   let width = widthMin;
   /**
    * The code that will stand for the previous string and one more byte. When the table is full: the
@@ -130,41 +130,65 @@ export function* lzwDecodeInSteps(
 }
 
 class Encoder {
-  width = widthMin;
   readonly #packed: BitWriter;
-  /** Maps a prefix code and a byte to their code. */
-  readonly #codes = new Map<number, number>();
+  /**
+   * A hash table with linear probing, as in Go's compress/lzw. An entry has a prefix code, a byte
+   * and their code, in 12, 8 and 12 bits, and is 0 while it is free. At least half of them are.
+   */
+  readonly #table: Int32Array;
+  #width = widthMin;
   #assigned = endCode;
+  /** The code of the input that is not written yet, or -1 before the first byte. */
+  #prefix = -1;
 
-  constructor(packed: BitWriter) {
+  constructor(packed: BitWriter, plainLength: number) {
     this.#packed = packed;
+    this.#table = new Int32Array(2 << (32 - Math.clz32(Math.min(plainLength, lastCode))));
   }
 
-  /**
-   * Returns the code for `prefix` and `byte` if the table has one. Otherwise writes `prefix` and
-   * continues with `byte`.
-   */
-  extend(prefix: number, byte: number): number {
-    const key = (prefix << 8) | byte;
-    const known = this.#codes.get(key);
-    if (known !== undefined) return known;
-    if (this.emit(prefix)) this.#codes.set(key, this.#assigned);
-    return byte;
+  add(plain: Bytes, start: number, end: number): void {
+    const table = this.#table;
+    const mask = table.length - 1;
+    const shift = Math.clz32(mask);
+    let at = start;
+    let prefix = this.#prefix < 0 ? (plain[at++] as number) : this.#prefix;
+    for (; at < end; at++) {
+      const byte = plain[at] as number;
+      const key = (prefix << 8) | byte;
+      let slot = Math.imul(key, hashMultiplier) >>> shift;
+      let entry = table[slot] as number;
+      while (entry !== 0 && entry >>> widthMax !== key) {
+        slot = (slot + 1) & mask;
+        entry = table[slot] as number;
+      }
+      if (entry !== 0) prefix = entry & lastCode;
+      else {
+        if (this.#emit(prefix)) table[slot] = (key << widthMax) | this.#assigned;
+        prefix = byte;
+      }
+    }
+    this.#prefix = prefix;
+  }
+
+  finish(): Bytes {
+    if (this.#prefix >= 0) this.#emit(this.#prefix);
+    this.#packed.write(endCode, this.#width);
+    return this.#packed.finish();
   }
 
   /**
    * Writes a code. False when the table was full and has been cleared: the string just written then
    * gets no code.
    */
-  emit(code: number): boolean {
-    this.#packed.write(code, this.width);
+  #emit(code: number): boolean {
+    this.#packed.write(code, this.#width);
     this.#assigned++;
-    if (this.#assigned === 1 << this.width) this.width++;
+    if (this.#assigned === 1 << this.#width) this.#width++;
     if (this.#assigned !== lastCode) return true;
-    this.#packed.write(clearCode, this.width);
-    this.width = widthMin;
+    this.#packed.write(clearCode, this.#width);
+    this.#width = widthMin;
     this.#assigned = endCode;
-    this.#codes.clear();
+    this.#table.fill(0);
     return false;
   }
 }
