@@ -3,29 +3,32 @@ import type { Bytes } from "../types/bytes.ts";
 
 const polynomial = 0xedb88320;
 
-/** For each byte, how it changes the remainder when `behind` more bytes follow it. */
-function tableOf(behind: number): Int32Array {
-  const table = new Int32Array(256);
-  for (let byte = 0; byte < 256; byte++) {
+/** For each byte, how it changes the remainder when no more bytes follow it. */
+function firstTable(): Int32Array {
+  return new Int32Array(256).map((_, byte) => {
     let remainder = byte;
-    for (let bit = 0; bit < 8 * (behind + 1); bit++) remainder = remainder & 1 ? (remainder >>> 1) ^ polynomial : remainder >>> 1;
-    table[byte] = remainder;
-  }
-  return table;
+    for (let bit = 0; bit < 8; bit++) remainder = remainder & 1 ? (remainder >>> 1) ^ polynomial : remainder >>> 1;
+    return remainder;
+  });
+}
+
+/** As `table`, when one more byte follows. Every start computes this, so it takes whole bytes. */
+function nextTable(table: Int32Array): Int32Array {
+  return table.map((remainder) => (after0[remainder & 255] as number) ^ (remainder >>> 8));
 }
 
 /**
  * Eight constants instead of one array: before the engine has optimized the code, that takes half
  * the time, and a start reads the whole log.
  */
-const after0 = tableOf(0);
-const after1 = tableOf(1);
-const after2 = tableOf(2);
-const after3 = tableOf(3);
-const after4 = tableOf(4);
-const after5 = tableOf(5);
-const after6 = tableOf(6);
-const after7 = tableOf(7);
+const after0 = firstTable();
+const after1 = nextTable(after0);
+const after2 = nextTable(after1);
+const after3 = nextTable(after2);
+const after4 = nextTable(after3);
+const after5 = nextTable(after4);
+const after6 = nextTable(after5);
+const after7 = nextTable(after6);
 
 /**
  * CRC-32 (IEEE 802.3, reflected), like Go's `crc32.ChecksumIEEE`: unsigned, in [0, 2^32).
