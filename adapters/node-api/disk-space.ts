@@ -3,7 +3,8 @@
  *
  * Raft's files change during a measurement, but the sum of their size and the free space does not.
  * So the files are listed before and after, and that sum keeps its last value as far as the
- * difference between the two lists can explain a change.
+ * difference between the two lists can explain a change. Most of the time no size changes, and the
+ * last list of one measurement serves as the first of the next.
  */
 import { promises as fs } from "node:fs";
 import { join } from "node:path";
@@ -28,17 +29,24 @@ type Sizes = ReadonlyMap<string, number>;
 export function diskSpaceMeter({ root, log, snapshots }: Folders): (() => Promise<DiskSpace | undefined>) | undefined {
   if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
   let capacity: number | undefined;
-  return async () => {
-    const [logBefore, snapshotsBefore] = [await sizesIn(log), await sizesIn(snapshots)];
+  let listed: readonly [log: Sizes, snapshots: Sizes] = [new Map(), new Map()];
+  const measure = async () => {
+    const [logBefore, snapshotsBefore] = listed;
     // The folder raft may be a volume of its own, and the first start has not made it yet.
     const space = await measureFileSystem(log).catch((error: unknown) =>
       errnoOf(error) === "ENOENT" ? measureFileSystem(root) : Promise.reject(error),
     );
-    if (space === undefined) return undefined;
     const [logSizes, snapshotSizes] = [await sizesIn(log), await sizesIn(snapshots)];
+    listed = [logSizes, snapshotSizes];
+    const errorMax = differenceOf(logBefore, logSizes) + differenceOf(snapshotsBefore, snapshotSizes);
+    return { space, logSizes, snapshotSizes, errorMax };
+  };
+  return async () => {
+    const first = await measure();
+    const { space, logSizes, snapshotSizes, errorMax } = first.errorMax === 0 ? first : await measure();
+    if (space === undefined) return undefined;
     const usedBytes = sumOf(logSizes.values()) + sumOf(snapshotSizes.values());
     const measured = space.freeBytes + usedBytes;
-    const errorMax = differenceOf(logBefore, logSizes) + differenceOf(snapshotsBefore, snapshotSizes);
     capacity = Math.min(Math.max(capacity ?? measured, measured - errorMax, usedBytes), measured + errorMax);
     const [newest = ""] = snapshotNamesNewestFirst([...snapshotSizes.keys()]);
     return {
