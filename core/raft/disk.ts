@@ -38,13 +38,22 @@ export interface TakenWrite {
   readonly ticket: WriteTicket;
 }
 
+export function isWriteDue(raft: RaftState): boolean {
+  const mustCut = !raft.lacksSnapshot && (raft.truncateFrom !== undefined || raft.compactTo !== undefined);
+  return mustCut || isHardStateDue(raft) || raft.written !== raft.log.last;
+}
+
+function isHardStateDue(raft: RaftState): boolean {
+  return raft.hardStateWritten < raft.hardStateVersion || raft.cannotWrite;
+}
+
 export function takeWrite(raft: RaftState, now: Millis, bytesMax: number): TakenWrite | undefined {
   assert(raft.inFlight === undefined, "one write in flight");
+  if (!isWriteDue(raft)) return undefined;
   const { log, lacksSnapshot, written: after } = raft;
   const truncateFrom = lacksSnapshot ? undefined : raft.truncateFrom;
   const compactTo = lacksSnapshot ? undefined : raft.compactTo;
-  const hardStateDue = raft.hardStateWritten < raft.hardStateVersion || raft.cannotWrite;
-  if (!hardStateDue && truncateFrom === undefined && compactTo === undefined && raft.written === log.last) return undefined;
+  const hardStateDue = isHardStateDue(raft);
   const entries =
     raft.written === log.last || lacksSnapshot
       ? []

@@ -480,6 +480,8 @@ export class RaftDriver {
 
   /** The disk lane. One write is in flight; whatever arrives meanwhile goes into the next one. */
   #write(): void {
+    // Most turns write nothing, and `smallDisk` estimates the size of the whole state.
+    if (!this.#machine.isWriteDue) return;
     const begun = this.#clock.monotonic();
     const share = this.#options.smallDisk?.()?.logShareBytes ?? Number.POSITIVE_INFINITY;
     const next = this.#machine.takeWrite(begun, share / 2);

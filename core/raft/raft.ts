@@ -32,7 +32,15 @@ import type { HardState, LogEntry } from "../ports/storage.ts";
 import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { throwOnSnapshotConflict } from "./conflict.ts";
-import { enterCannotWriteState, onWriteFailed, onWriteProgress, onWritten, type TakenWrite, takeWrite } from "./disk.ts";
+import {
+  enterCannotWriteState,
+  isWriteDue,
+  onWriteFailed,
+  onWriteProgress,
+  onWritten,
+  type TakenWrite,
+  takeWrite,
+} from "./disk.ts";
 import {
   mayConsiderVoteRequest,
   onElectionTimeout,
@@ -261,6 +269,11 @@ export class RaftMachine implements Machine<RaftInput> {
     const taken = raft.messages;
     raft.messages = [];
     return taken;
+  }
+
+  /** True if {@link takeWrite} would return a write. */
+  get isWriteDue(): boolean {
+    return isWriteDue(this.#raft);
   }
 
   /**
