@@ -21,6 +21,8 @@ const startsPerSecond = 5;
 const instancesPerWatchedService = 12;
 /** With the default timing, the gossip of 120 agents saturates two cores. */
 const slowGossip = { gossip_lan: { gossip_interval: "1s", probe_interval: "2s", probe_timeout: "1s" } };
+/** On a busy machine, Consul exits if its DNS server needs more than a second to start. */
+const withoutDns = { ports: { dns: -1 } };
 /** Milliseconds until the work that follows a join or a restart is done. */
 const settled = 20_000;
 /** Milliseconds for which all servers are down. */
@@ -30,7 +32,7 @@ const quietPeriods = 6;
 
 export async function* fleet({ command, consul, scale, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const count = Math.round(clientsAtScaleOne * scale);
-  const cluster = new Cluster(count, slowGossip);
+  const cluster = new Cluster(count, { ...slowGossip, ...withoutDns });
   const servers = await cluster.startServers(command);
   await serves(servers[0]);
   yield figure("fleet, start: CPU of the servers", "s", lifetimeSecondsOf(servers));
