@@ -92,7 +92,7 @@ async function watch(client: RunningAgent, service: string): Promise<never> {
     ({ index } = await call(client, "GET", `/v1/health/service/${service}?index=${index}&wait=60s`));
 }
 
-/** Agents with encrypted gossip and Raft's default timing, each on a loopback address of its own. */
+/** Agents with encrypted gossip and Raft's default timing, each on its own loopback address. */
 class Cluster {
   readonly #folder = temporaryFolder();
   readonly #network = `127.${20 + (process.pid % 200)}`;
