@@ -4,7 +4,7 @@ import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, wr
 import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { filesBelow, root } from "../setup/process.mjs";
-import { common, requireBuiltins } from "./options.mjs";
+import { common, requireBuiltins, trimBarrels } from "./options.mjs";
 
 process.chdir(root);
 const outdir = resolve("dist.new");
@@ -74,6 +74,7 @@ const { metafile } = await build({
   ...common,
   ...sourceMaps,
   metafile: true,
+  plugins: [...common.plugins, trimBarrels],
   define: requireBuiltins,
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.

@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { embedPage } from "./page.mjs";
 
 /** The options of esbuild that the program and the tests share. */
@@ -23,3 +25,32 @@ export const common = {
  * modules from this function, which Node has only from 20.16 on.
  */
 export const requireBuiltins = { "globalThis.process.getBuiltinModule": "require" };
+
+/** The files that only export names of other files, for plugins. */
+const barrel = /\/(?:(?:agent|http)\/(?:internal|extension)|plugin\/mod)\.ts$/;
+
+/**
+ * An esbuild plugin that gives each importer a copy of a barrel file, with only the statements that
+ * it uses. When esbuild splits code, one name from a barrel loads the files of all its names, even
+ * with `sideEffects: false`. A client agent would then load the catalog of a server.
+ */
+export const trimBarrels = {
+  name: "barrels",
+  setup(program) {
+    program.onResolve({ filter: barrel }, ({ kind, importer, path, resolveDir }) => {
+      if (kind !== "import-statement") return undefined;
+      const lists = [...readFileSync(importer, "utf8").matchAll(/\{([^{}]*)\} from "(.*)"/g)].filter(
+        (match) => match[2] === path,
+      );
+      return { path: resolve(resolveDir, path), suffix: `?${lists.flatMap(([, list]) => valueNames(list))}` };
+    });
+    program.onLoad({ filter: barrel }, ({ path, suffix }) => {
+      if (suffix === "") return undefined;
+      const used = new Set(suffix.match(/\w+/g));
+      const trim = (statement, list) => (valueNames(list).some((name) => used.has(name)) ? statement : "");
+      return { contents: readFileSync(path, "utf8").replace(/^export \{([^}]*)\} from .*/gm, trim), loader: "ts" };
+    });
+  },
+};
+
+const valueNames = (list) => list.replace(/\btype \w+/g, "").match(/\w+/g) ?? [];
