@@ -1,5 +1,5 @@
 /**
- * Assembles an agent. This is the only file that uses the dependency container.
+ * Applies the overrides of an embedded agent. Only this file uses the dependency container.
  *
  *   the runtime's ports, the program's plugins ◄── child: the preset's overrides ◄── child: the user's
  *
@@ -9,17 +9,10 @@
 // This must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early.
 import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
-import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
-import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
-import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { requirePlugins } from "./required-plugins.ts";
 import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
-
-/** How the program around an agent controls it. */
-type Controls = Omit<AgentDependencies, "runtime" | "storage" | "config" | "nodeId" | "plugins">;
 
 export class AgentContainer {
   /** The ports after all overrides. */
@@ -66,22 +59,6 @@ export class AgentContainer {
         ? ((resolve(this.#scope, tokens.plugin(plugin.name)) as AnyPlugin | undefined) ?? [])
         : plugin,
     );
-  }
-
-  /** Opens the storage, determines the node's ID, and creates the agent without starting it. */
-  async createAgent(config: AgentConfig, plugins: readonly AnyPlugin[], controls: Controls): Promise<Agent> {
-    const { runtime } = this;
-    requirePlugins(config, plugins);
-    if (runtime.openStorage === undefined)
-      throw new AgentError("config-invalid", { message: `The runtime "${runtime.name}" has no storage, not even in memory` });
-    const storage = await runtime.openStorage(config.dataDir);
-    try {
-      const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger.child("agent"), runtime.host);
-      return new Agent({ runtime, storage, config, nodeId, plugins, ...controls });
-    } catch (error) {
-      await storage.close();
-      throw error;
-    }
   }
 
   /** The container cannot hold `undefined`, so each value is in a box. */

@@ -12,6 +12,7 @@
 import type { Agent } from "../../core/agent/agent.ts";
 import { serverOf } from "../../core/agent/members/servers.ts";
 import type { NetworkComponents } from "../../core/agent/network.ts";
+import { createServer } from "../../core/agent/server/server.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
@@ -54,6 +55,7 @@ import { embeddedAgentRequest } from "../shared/request-for.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
 import { asPlugin } from "./loading/forms.ts";
+import { openAgent } from "./open-agent.ts";
 import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
 
@@ -191,7 +193,11 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
   const plugins = composition.plugins(await withLoadedPlugins(preset, options, config, runtime, listed), preset.socketPlugins);
   let fatal: AgentError | undefined;
-  const agent = await composition.createAgent(config, plugins, {
+  const agent = await openAgent({
+    runtime,
+    config,
+    plugins,
+    createServer,
     network: listen === "none" ? undefined : preset.network,
     onEnd: (code) => {
       if (code !== 0)

@@ -16,7 +16,7 @@
  * Then the process ends itself by a signal. It cannot exit with a code, because a thread that is
  * stuck in a write would prevent that.
  */
-import type { Agent } from "../../core/agent/agent.ts";
+import type { Agent, AgentDependencies } from "../../core/agent/agent.ts";
 import { network } from "../../core/agent/network.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { sourcesFromFlags } from "../../core/config/flags.ts";
@@ -35,7 +35,7 @@ import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
 import { duplicateWindow } from "../shared/stop-events.ts";
 import { banner } from "./banner.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
-import { AgentContainer } from "./container.ts";
+import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
@@ -88,6 +88,7 @@ async function run(options: RunAgentOptions): Promise<number> {
   logger.setJson(config.logJson);
   const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
   const loading = config.plugins.length === 0 ? undefined : await import("./loading/loading.ts");
+  const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
   const others = options.plugins;
   const plugins = (await loading?.loadForAgent(config.plugins, { runtime, others, ownsProcess: true })) ?? others;
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
@@ -105,7 +106,7 @@ async function run(options: RunAgentOptions): Promise<number> {
   states.feedWatchdog(runtime.clock);
   const signals = followSignals(runtime, states, () => running);
   try {
-    running = await start({ ...options, plugins }, { sources, config, files, states, onEnd: signals.end });
+    running = await start({ ...options, plugins }, { sources, config, createServer, files, states, onEnd: signals.end });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
@@ -154,14 +155,20 @@ function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotif
 interface Start {
   readonly sources: ConfigSources;
   readonly config: AgentConfig;
+  readonly createServer: AgentDependencies["createServer"];
   readonly files: LogFiles;
   readonly states: SystemdNotifier;
   readonly onEnd: (code: number) => void;
 }
 
-async function start({ runtime, plugins }: RunAgentOptions, { sources, config, files, states, onEnd }: Start): Promise<Agent> {
+async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promise<Agent> {
+  const { sources, config, createServer, files, states, onEnd } = parts;
   const { host, logger } = runtime;
-  const agent = await new AgentContainer(runtime).createAgent(config, plugins, {
+  const agent = await openAgent({
+    runtime,
+    config,
+    plugins,
+    createServer,
     network,
     readConfig: () => loadConfig(sources, host),
     configFiles: sources.files,

@@ -47,7 +47,7 @@ import { withTimeout } from "../time/with-timeout.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { CacheBudget } from "../types/cache-budget.ts";
-import { AgentError, messageOf, rejected } from "../types/errors.ts";
+import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
@@ -69,7 +69,7 @@ import type { NetworkComponents } from "./network.ts";
 import { Readiness } from "./readiness.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
-import { Server } from "./server/server.ts";
+import type { createServer } from "./server/server.ts";
 import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
 
@@ -79,6 +79,8 @@ export interface AgentDependencies {
   readonly config: AgentConfig;
   readonly nodeId: string;
   readonly plugins: readonly AnyPlugin[];
+  /** Required if `config.server` is set. It is passed in, so that a client need not load it. */
+  readonly createServer: typeof createServer | undefined;
   /** Without it, the agent has no gossip and no RPC listener, and serves its own process alone. */
   readonly network?: NetworkComponents | undefined;
   /**
@@ -497,7 +499,7 @@ export class Agent implements AgentApi {
   }
 
   #createRole(events: Events): Role {
-    const { config, onEnd } = this.#dependencies;
+    const { config, createServer, onEnd } = this.#dependencies;
     const network = config.snapshotCopy ? undefined : this.#dependencies.network;
     const options: RoleOptions = {
       ...this.#dependencies,
@@ -519,7 +521,10 @@ export class Agent implements AgentApi {
       },
       onEnd: (code) => onEnd?.(code),
     };
-    if (config.server) return new Server(options, network);
+    if (config.server) {
+      assert(createServer !== undefined, "a server is given createServer");
+      return createServer(options, network);
+    }
     if (network !== undefined) return network.createClient(options);
     throw new AgentError("config-invalid", {
       message: "A client agent reaches its servers through sockets: start it with them, or as a server (server = true)",

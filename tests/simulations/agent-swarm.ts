@@ -8,6 +8,7 @@
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { network } from "../../core/agent/network.ts";
+import { createServer } from "../../core/agent/server/server.ts";
 import type { Consistency } from "../../core/api/store.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
@@ -54,7 +55,7 @@ export async function startAgent(host: SimHost, settings: object, parts: Partial
   );
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network, ...parts });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], createServer, network, ...parts });
   await agent.start();
   return agent;
 }

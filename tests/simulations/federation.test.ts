@@ -5,6 +5,7 @@
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { network } from "../../core/agent/network.ts";
+import { createServer } from "../../core/agent/server/server.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
@@ -26,7 +27,7 @@ async function startServer(host: SimHost, datacenter: string, settings: Readonly
   const config = await loadConfig(sources, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [connectPlugin], network });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [connectPlugin], createServer, network });
   await agent.start();
   return agent;
 }

@@ -6,6 +6,7 @@
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { network } from "../../core/agent/network.ts";
+import { createServer } from "../../core/agent/server/server.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { configHost } from "../core/config/host.ts";
@@ -137,7 +138,7 @@ async function start(
   const config = await loadConfig({ ...emptySources, fragments }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], createServer, network });
   await agent.start();
   return agent;
 }

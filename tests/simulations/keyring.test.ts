@@ -6,6 +6,7 @@
 import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { network } from "../../core/agent/network.ts";
+import { createServer } from "../../core/agent/server/server.ts";
 import type { KeyringRequest } from "../../core/api/keyring.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
@@ -40,7 +41,7 @@ async function start(host: SimHost, join: readonly string[]): Promise<Agent> {
   const config = await loadConfig({ ...emptySources, fragments: [JSON.stringify(settings)] }, configHost({}, [host.address]));
   const storage = await runtime.openStorage(config.dataDir);
   const nodeId = await loadOrCreateNodeId(config, storage.files, runtime.crypto, runtime.logger);
-  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], network });
+  const agent = new Agent({ runtime, storage, config, nodeId, plugins: [], createServer, network });
   await agent.start();
   return agent;
 }

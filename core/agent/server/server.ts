@@ -36,7 +36,11 @@ import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
 import { serverStats } from "./stats.ts";
 
-export class Server implements Role {
+export function createServer(options: RoleOptions, network: ServerNetwork | undefined): Role {
+  return new Server(options, network);
+}
+
+class Server implements Role {
   readonly acl: AclApi;
   readonly store: StoreApi;
   readonly cluster: InternalClusterApi;

@@ -1,6 +1,7 @@
 /** An agent that follows its configuration files, on a simulated machine. */
 
 import { Agent } from "../../../core/agent/agent.ts";
+import { createServer } from "../../../core/agent/server/server.ts";
 import { type ConfigSources, emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { SimHost } from "../../simulator/host.ts";
 import { World } from "../../simulator/world.ts";
@@ -22,6 +23,7 @@ async function start(host: SimHost, lines: string[]): Promise<Agent> {
     config: await readConfig(),
     nodeId: "8c72b39d-d713-d485-3b37-b0db8ba53c06",
     plugins: [],
+    createServer,
     readConfig,
     configFiles: files,
   });
