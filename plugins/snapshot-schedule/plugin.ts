@@ -21,7 +21,6 @@ import { AgentError, type Lifecycle, type Permission, type Plugin, type PluginCo
 import { httpRoutes, isPretty, jsonReply, parseWriteOptions } from "../http/extension.ts";
 import { folderTarget } from "./folder.ts";
 import { LastSnapshotTracker } from "./last-success.ts";
-import { Schedule } from "./schedule.ts";
 import { parseSettings, type Settings } from "./settings.ts";
 
 type Context = PluginContext<Settings | undefined>;
@@ -57,13 +56,18 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   const last = new LastSnapshotTracker({ server, address, clock: runtime.clock, logger });
   for (const method of last.methods()) extend(rpcMethods, method);
   const { datacenter } = agent.config;
+  // The schedule verifies snapshots with a catalog's tables, which a client agent should not load.
   const schedule =
-    settings && new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) });
+    settings &&
+    import("./schedule.ts").then(
+      ({ Schedule }) =>
+        new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) }),
+    );
 
   const needs = () => statusPermissions;
   const status = async (): Promise<string> => {
     if (!server.raft.isLeader()) throw new AgentError("no-leader", { message: "No cluster leader" });
-    return JSON.stringify((await schedule?.status()) ?? off);
+    return JSON.stringify((await (await schedule)?.status()) ?? off);
   };
   extend(rpcMethods, { name: leaderStatusCall.method, needs, handle: async () => ({ JSON: await status() }) });
   extend(rpcMethods, {
@@ -76,14 +80,17 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   });
   if (settings === undefined || schedule === undefined) return {};
 
-  extend(leaderRoutines, { start: () => schedule.lead(), stop: () => schedule.follow() });
+  extend(leaderRoutines, {
+    start: () => void schedule.then((loaded) => loaded.lead()),
+    stop: () => void schedule.then((loaded) => loaded.follow()),
+  });
   return {
     async start() {
       // A wrong path must stop the start, and not show only when this server is elected.
       await openTarget(context, settings);
-      schedule.start();
+      (await schedule).start();
     },
-    stop: async () => schedule.stop(),
+    stop: async () => (await schedule).stop(),
   };
 }
 
