@@ -4,7 +4,7 @@
  */
 
 import type { ServiceFields } from "../catalog/model/records.ts";
-import { connectDestinationName } from "../catalog/tables/tables.ts";
+import { connectDestinationName } from "../catalog/model/records.ts";
 import { sameName } from "../types/names.ts";
 import type { Permission } from "./authorizer.ts";
 

@@ -9,7 +9,7 @@ import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
 import { createCa, replaceCa } from "./apply/connect-ca.ts";
 import { deleteIntention, entryWithIntention, findIntention, intentionBetween, putIntention } from "./apply/intentions.ts";
 import { deletePreparedQuery, putPreparedQuery } from "./apply/prepared-queries.ts";
-import type { Command, CommandResult } from "./model/commands.ts";
+import type { CommandResult } from "./model/commands.ts";
 import type { ConnectCommand } from "./model/connect-records.ts";
 import type { Tables } from "./tables/tables.ts";
 
@@ -46,17 +46,4 @@ function apply(tables: Tables, index: LogIndex, command: ConnectCommand): Comman
     default:
       return unreachable(command);
   }
-}
-
-const globalKinds: ReadonlySet<Command["kind"]> = new Set([
-  "configEntryPut",
-  "configEntryDelete",
-  "intentionPut",
-  "intentionDelete",
-  "intentionDeleteBetween",
-]);
-
-/** True if the primary datacenter carries the command out, and the others copy its effect. */
-export function isPrimaryDatacenterCommand({ kind }: Command): boolean {
-  return globalKinds.has(kind);
 }

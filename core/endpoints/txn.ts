@@ -2,8 +2,17 @@
  * Txn.…: transactions. The request has a list of operations, and the reply has results or errors.
  */
 
-import { type TxnOutcome, truncatedResultsMessage, txnOpsMax } from "../catalog/apply/txn.ts";
-import type { Command, CommandResult, TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../catalog/model/commands.ts";
+import type { TxnOutcome } from "../catalog/apply/txn.ts";
+import {
+  type Command,
+  type CommandResult,
+  type TxnKvVerb,
+  type TxnOp,
+  type TxnResult,
+  type TxnVerb,
+  truncatedResultsMessage,
+  txnOpsMax,
+} from "../catalog/model/commands.ts";
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";

@@ -8,10 +8,9 @@
 
 import { encodeCommand, StateMachine } from "../../core/agent/server/raft/fsm.ts";
 import { RequestAndApplyMetrics } from "../../core/agent/server/raft/store-metrics.ts";
-import { txnOpsMax } from "../../core/catalog/apply/txn.ts";
 import { Catalog } from "../../core/catalog/catalog.ts";
 import type { CaFields } from "../../core/catalog/model/ca-records.ts";
-import type { Command, TxnKvVerb, TxnOp } from "../../core/catalog/model/commands.ts";
+import { type Command, type TxnKvVerb, type TxnOp, txnOpsMax } from "../../core/catalog/model/commands.ts";
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
 import { createIntentionEnd } from "../../core/connect/intentions.ts";

@@ -10,8 +10,7 @@
  * Requests for new sessions wait until it is done.
  */
 import type { StoreApi } from "../../api/store.ts";
-import { dependsOnNodeHealth } from "../../catalog/apply/sessions.ts";
-import { serfHealth } from "../../catalog/model/check-ids.ts";
+import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { pause } from "../../ports/clock.ts";

@@ -13,11 +13,12 @@ import { compileConfigEntryFilter } from "../filter/entry-fields.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type QueryOf, type QueryResults } from "../model/queries.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { entryFinder } from "../tables/entry-finder.ts";
 import { evaluationForTopic, updatedRowIfChanged } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import { checkConfigEntryGraph, type EntryChange, entryFinder } from "./entry-checks.ts";
+import { checkConfigEntryGraph, type EntryChange } from "./entry-checks.ts";
 import { invalidateGatewayLinks } from "./gateways.ts";
 import { findIntentionsEntry, putIntentionsEntry } from "./intentions.ts";
 

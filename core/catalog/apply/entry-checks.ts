@@ -1,5 +1,5 @@
 /** Checks that config entries still fit together after one of them has changed. */
-import type { ConfigEntry, EntryKind } from "../../connect/config-entries.ts";
+import type { ConfigEntry } from "../../connect/config-entries.ts";
 import { type ConfigEntryLookup, type DiscoveryChain, protocolOf, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { gatewayServicesOfEntry, wildcard } from "../../connect/gateways.ts";
@@ -10,7 +10,7 @@ import { AgentError } from "../../types/errors.ts";
 import { deepEqual } from "../../types/same.ts";
 import { chainRevalidationStepsMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import type { ResultFilter } from "../model/result-filter.ts";
+import { entryFinder } from "../tables/entry-finder.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 
@@ -174,13 +174,4 @@ class EntryCheck {
         "the change affects too many discovery chains to be checked at once; change the services one by one",
       );
   }
-}
-
-export function entryFinder(tables: Tables, resultFilter?: ResultFilter): ConfigEntryLookup {
-  return <Kind extends EntryKind>(kind: Kind, name: string) => {
-    const row = tables.configEntries.get(caseInsensitiveKey(kind, name));
-    if (row === undefined) return undefined;
-    resultFilter?.shapedBy(row);
-    return row.entry as ConfigEntry<Kind>;
-  };
 }

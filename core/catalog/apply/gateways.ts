@@ -21,10 +21,10 @@ import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-reco
 import { type DeferredEvaluation, nonZeroIndex, type Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { entryFinder } from "../tables/entry-finder.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import { entryFinder } from "./entry-checks.ts";
 
 /** Ordered by service and port. */
 export function gatewayServices(

@@ -9,8 +9,7 @@
  * node, and is critical when it has ended.
  */
 import type { LogIndex } from "../../types/ids.ts";
-import { sameName } from "../../types/names.ts";
-import { serfHealth } from "../model/check-ids.ts";
+import { sessionCheckIds } from "../model/check-ids.ts";
 import { CommandRejected, missingNodeMessage } from "../model/command-rejected.ts";
 import type { NewSession } from "../model/commands.ts";
 import type { CheckRecord, CheckStatus, SessionRecord } from "../model/records.ts";
@@ -21,6 +20,8 @@ import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import { deleteKey, findSession, releaseLockOfEndedSession } from "./kv.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
+
+export { dependsOnNodeHealth } from "../model/check-ids.ts";
 
 export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
   const error = validateLookupId(fields.id);
@@ -112,16 +113,6 @@ export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string
 
 export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string): void {
   for (const session of tables.sessions.by("node", caseInsensitiveKey(node))) endSession(tables, index, session.id);
-}
-
-/** All checks that a session depends on, from each of the fields that can name them. */
-export function sessionCheckIds(session: NewSession): readonly string[] {
-  const services = session.serviceChecks?.map((check) => check.id) ?? [];
-  return [...(session.checks ?? []), ...session.nodeChecks, ...services];
-}
-
-export function dependsOnNodeHealth(session: NewSession): boolean {
-  return sessionCheckIds(session).some((id) => sameName(id, serfHealth));
 }
 
 function markSession(tables: Tables, session: SessionRecord, index: LogIndex): void {

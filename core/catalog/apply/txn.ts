@@ -10,7 +10,7 @@ import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { type KvTreeLimits, writeTxnTreesMax } from "../../types/work-limits.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import type { TxnOp, TxnResult } from "../model/commands.ts";
+import { isTreeRead, type KvTxnOp, type TxnOp, type TxnResult } from "../model/commands.ts";
 import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";
 import { validateUuid } from "../model/uuid.ts";
 import { validateService } from "../model/validate-service.ts";
@@ -20,9 +20,6 @@ import { deleteCheck, putCheck } from "./checks.ts";
 import { deleteKey, deleteKeyCas, deleteTree, lockKey, setKey, setKeyCas, unlockKey } from "./kv.ts";
 import { checkNodeFields, deleteNode, findNodeById, putNode, validateAndDefaultService } from "./nodes.ts";
 import { deleteService, putService } from "./services.ts";
-
-/** The maximum number of operations. Consul 1.8 accepts 64, and since 1.14 it accepts these. */
-export const txnOpsMax = 128;
 
 export interface TxnError {
   readonly opIndex: number;
@@ -38,11 +35,6 @@ export interface TxnOutcome {
   readonly isCut?: true;
 }
 
-/** Says what became of a transaction whose outcome is cut. */
-export const truncatedResultsMessage =
-  "The transaction took effect, but the trees that it reads have grown too large to be returned: read them with GET /v1/kv/ and ?recurse";
-
-export type KvTxnOp = Extract<TxnOp, { readonly on: "kv" }>;
 type NodeTxnOp = Extract<TxnOp, { readonly on: "node" }>;
 type ServiceTxnOp = Extract<TxnOp, { readonly on: "service" }>;
 type CheckTxnOp = Extract<TxnOp, { readonly on: "check" }>;
@@ -68,10 +60,6 @@ export function runTxn(
   const outcome = collect(ops, (op) => (isTreeRead(op) ? readTree(tables, op.key, trees) : runOp(tables, index, op, now)));
   if (outcome.errors.length > 0) return { results: [], errors: outcome.errors };
   return trees.isExceeded ? { results: [], errors: [], isCut: true } : outcome;
-}
-
-export function isTreeRead(op: TxnOp): op is KvTxnOp {
-  return op.on === "kv" && op.verb === "get-tree";
 }
 
 /** Room for the records of the trees that one transaction reads. */
@@ -121,16 +109,6 @@ export function checkTreeReadLimit(tables: Tables, ops: readonly TxnOp[]): TxnEr
 }
 
 const appliedExcess = `a transaction that writes may read ${writeTxnTreesMax.rows} keys and ${writeTxnTreesMax.bytes} bytes of trees; read them in a transaction of their own`;
-
-/** True when no operation can change anything. Such a transaction need not go through the log. */
-export function isReadOnly(ops: readonly TxnOp[]): boolean {
-  return ops.every((op) => (op.on === "kv" ? !writingKvVerbs.has(op.verb) : op.verb === "get"));
-}
-
-/**
- * The KV verbs that write. An unknown verb is not among them: Consul 1.8 handles it like a read.
- */
-const writingKvVerbs: ReadonlySet<string> = new Set(["set", "cas", "lock", "unlock", "delete", "delete-cas", "delete-tree"]);
 
 function collect(ops: readonly TxnOp[], run: (op: TxnOp) => readonly TxnResult[]): TxnOutcome {
   const results: TxnResult[] = [];

@@ -1,5 +1,6 @@
 /** The IDs of checks that agents make themselves. */
 import { foldCase, sameName } from "../../types/names.ts";
+import type { NewSession } from "./commands.ts";
 
 /** The leader keeps this check for each member of the gossip pool. */
 export const serfHealth = "serfHealth";
@@ -23,4 +24,14 @@ export function maintenanceTargetOf(checkId: string): string | undefined {
   const folded = foldCase(checkId);
   if (folded === nodeMaintenanceId || sameName(checkId, serfHealth)) return "";
   return folded.startsWith(serviceMaintenancePrefix) ? checkId.slice(serviceMaintenancePrefix.length) : undefined;
+}
+
+/** All checks that a session depends on, from each of the fields that can name them. */
+export function sessionCheckIds(session: NewSession): readonly string[] {
+  const services = session.serviceChecks?.map((check) => check.id) ?? [];
+  return [...(session.checks ?? []), ...session.nodeChecks, ...services];
+}
+
+export function dependsOnNodeHealth(session: NewSession): boolean {
+  return sessionCheckIds(session).some((id) => sameName(id, serfHealth));
 }

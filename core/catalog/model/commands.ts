@@ -255,3 +255,39 @@ export type CommandResult =
       readonly isCut?: true;
     }
   | { readonly kind: "rejected"; readonly message: string; readonly isOutdated?: true };
+
+const globalKinds: ReadonlySet<Command["kind"]> = new Set([
+  "configEntryPut",
+  "configEntryDelete",
+  "intentionPut",
+  "intentionDelete",
+  "intentionDeleteBetween",
+]);
+
+/** True if the primary datacenter carries the command out, and the others copy its effect. */
+export function isPrimaryDatacenterCommand({ kind }: Command): boolean {
+  return globalKinds.has(kind);
+}
+
+/** The most operations of a transaction. Consul 1.8 accepts 64, and since 1.14 it accepts these. */
+export const txnOpsMax = 128;
+
+/** Says what became of a transaction whose outcome is cut. */
+export const truncatedResultsMessage =
+  "The transaction took effect, but the trees that it reads have grown too large to be returned: read them with GET /v1/kv/ and ?recurse";
+
+export type KvTxnOp = Extract<TxnOp, { readonly on: "kv" }>;
+
+export function isTreeRead(op: TxnOp): op is KvTxnOp {
+  return op.on === "kv" && op.verb === "get-tree";
+}
+
+/** True when no operation can change anything. Such a transaction need not go through the log. */
+export function isReadOnly(ops: readonly TxnOp[]): boolean {
+  return ops.every((op) => (op.on === "kv" ? !writingKvVerbs.has(op.verb) : op.verb === "get"));
+}
+
+/**
+ * The KV verbs that write. An unknown verb is not among them: Consul 1.8 handles it like a read.
+ */
+const writingKvVerbs: ReadonlySet<string> = new Set(["set", "cas", "lock", "unlock", "delete", "delete-cas", "delete-tree"]);

@@ -199,3 +199,17 @@ export type LeaderTime = EpochMillis;
 
 /** Every agent, also Consul's, registers its node with this key in its metadata. */
 export const networkSegmentMetaKey = "consul-network-segment";
+
+/**
+ * The name of the service that this one represents in the mesh: a proxy's destination, or a native
+ * service's own name.
+ */
+export function connectDestinationName(
+  service: Pick<ServiceRecord, "kind" | "service" | "proxy" | "connectNative">,
+): string | undefined {
+  if (service.kind === "connect-proxy") {
+    const destination = service.proxy?.["DestinationServiceName"];
+    return typeof destination === "string" ? destination : undefined;
+  }
+  return service.connectNative ? service.service : undefined;
+}

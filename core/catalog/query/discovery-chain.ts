@@ -2,8 +2,8 @@ import { type ConfigEntryLookup, type DiscoveryChain, withTcpDefault } from "../
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
 import { AgentError } from "../../types/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
-import { entryFinder } from "../apply/entry-checks.ts";
 import type { Evaluation, QueryOf, Topic } from "../model/queries.ts";
+import { entryFinder } from "../tables/entry-finder.ts";
 import { evaluationForTopic } from "../tables/plain-table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";

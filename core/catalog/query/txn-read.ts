@@ -5,9 +5,9 @@
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
-import { isReadOnly, isTreeRead, runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
+import { runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
-import type { TxnOp, TxnResult } from "../model/commands.ts";
+import { isReadOnly, isTreeRead, type TxnOp, type TxnResult } from "../model/commands.ts";
 import { type Evaluation, nonZeroIndex, type QueryResults, type StreamedEvaluation, type Topic } from "../model/queries.ts";
 import type { FrozenKv } from "../tables/kv-table.ts";
 import type { Tables } from "../tables/tables.ts";

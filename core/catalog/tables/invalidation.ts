@@ -8,8 +8,9 @@
  */
 import type { LogIndex } from "../../types/ids.ts";
 import type { CheckRecord, ServiceRecord } from "../model/records.ts";
+import { connectDestinationName } from "../model/records.ts";
 import { caseInsensitiveKey } from "./table.ts";
-import { connectDestinationName, type Tables } from "./tables.ts";
+import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";
 
 export function invalidateNode(tables: Tables, name: string, index: LogIndex): void {

@@ -13,6 +13,7 @@ import type { RecordChange } from "../model/changes.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import type { CoordinateEntry, OutageRecord, Topic } from "../model/queries.ts";
 import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
+import { connectDestinationName } from "../model/records.ts";
 import { idKey } from "../model/uuid.ts";
 import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";
@@ -260,18 +261,4 @@ export class Tables {
     if (index === undefined) this.#indexes.delete(topic);
     else this.#indexes.set(topic, index);
   }
-}
-
-/**
- * The name of the service that this one represents in the mesh: a proxy's destination, or a native
- * service's own name.
- */
-export function connectDestinationName(
-  service: Pick<ServiceRecord, "kind" | "service" | "proxy" | "connectNative">,
-): string | undefined {
-  if (service.kind === "connect-proxy") {
-    const destination = service.proxy?.["DestinationServiceName"];
-    return typeof destination === "string" ? destination : undefined;
-  }
-  return service.connectNative ? service.service : undefined;
 }

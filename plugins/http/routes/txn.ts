@@ -3,8 +3,16 @@
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
-import { isReadOnly, isTreeRead, truncatedResultsMessage, txnOpsMax } from "../../../core/catalog/apply/txn.ts";
-import type { TxnKvVerb, TxnOp, TxnResult, TxnVerb } from "../../../core/catalog/model/commands.ts";
+import {
+  isReadOnly,
+  isTreeRead,
+  type TxnKvVerb,
+  type TxnOp,
+  type TxnResult,
+  type TxnVerb,
+  truncatedResultsMessage,
+  txnOpsMax,
+} from "../../../core/catalog/model/commands.ts";
 import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
