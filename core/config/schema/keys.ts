@@ -528,13 +528,10 @@ function settingNames(table: readonly Row[]): ReadonlySet<string> {
   return new Set(table.map(([key]) => key.replace(/\[\].*/, "")));
 }
 
-/** Consul refuses to start with one of these. */
-export const keysUnknownToConsul = settingNames(ownRows);
-export const keysAfterConsul18 = settingNames([
-  ...newerVersionRows,
-  ...tlsSections.flatMap(tlsRowsOf),
-  ...renamed.map(renamedRow),
-]);
+/** Consul refuses to start with one of these. Only `consul migrate` needs the two sets. */
+export const keysUnknownToConsul = () => settingNames(ownRows);
+export const keysAfterConsul18 = () =>
+  settingNames([...newerVersionRows, ...tlsSections.flatMap(tlsRowsOf), ...renamed.map(renamedRow)]);
 
 /**
  * Keys that got another name after Consul 1.8: the later name, and the one under which the rest of

@@ -70,9 +70,10 @@ export function requireAcceptedSettings(context: CliContext, { config, keys }: S
     context,
     `Not checked: keys that only some versions of Consul have, and those of services and checks. Run Consul's own "consul validate"`,
   );
-  const newer = keys.filter((key) => keysAfterConsul18.has(key));
+  const [later, unknown] = [keysAfterConsul18(), keysUnknownToConsul()];
+  const newer = keys.filter((key) => later.has(key));
   if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
-  const refused = keys.filter((key) => keysUnknownToConsul.has(key) || key in config.sections);
+  const refused = keys.filter((key) => unknown.has(key) || key in config.sections);
   if (config.plugins.length > 0) refused.push("plugins");
   const tokens = config.acl.issuesAgentTokens ? ", and set acl.tokens.agent and acl.tokens.dns instead" : "";
   if (refused.length > 0)
