@@ -1,0 +1,54 @@
+/** A client agent runs on every machine, so it should load no code that only a server needs. */
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { assert, describe, it } from "../support/harness.ts";
+import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
+
+const unneeded = [
+  "core/raft/raft.ts",
+  "core/peers/peers.ts",
+  "core/agent/server/server.ts",
+  "core/agent/leader/leader.ts",
+  "core/catalog/catalog.ts",
+  "core/catalog/tables/tables.ts",
+  "core/catalog/apply/txn.ts",
+  "core/archive/verify.ts",
+  "plugins/ui/bundle.ts",
+  "adapters/compose/container.ts",
+];
+
+/** Copies the build without the chunks that contain one of `sources`, and returns its command. */
+function buildWithout(sources: readonly string[]): string {
+  const folder = temporaryFolder();
+  cpSync(join(root, "dist"), folder, { recursive: true });
+  const chunks = join(folder, "chunks");
+  const maps = readdirSync(chunks)
+    .filter((name) => name.endsWith(".map") && !name.startsWith("web-"))
+    .map((name) => ({ name, text: readFileSync(join(chunks, name), "utf8") }));
+  for (const source of sources) {
+    const found = maps.find(({ text }) => text.includes(`/${source}"`));
+    assert.ok(found !== undefined, `no chunk contains ${source}`);
+    rmSync(join(chunks, found.name.replace(/\.map$/, "")), { force: true });
+  }
+  return join(folder, "consul.cjs");
+}
+
+describe("the code of a client agent", () => {
+  it("a client agent joins and serves without the chunks of a server and of the web UI", async () => {
+    const server = await RunningAgent.start();
+    const client = await RunningAgent.start({
+      command: buildWithout(unneeded),
+      args: [
+        "-node=client",
+        "-bind=127.0.0.1",
+        `-data-dir=${temporaryFolder()}`,
+        `-retry-join=127.0.0.1:${server.ports.serfLan}`,
+      ],
+      ready: /Synced node info/,
+    });
+    assert.equal((await client.request("PUT", "/v1/kv/a", "1")).body.trim(), "true");
+    assert.equal((await client.request("GET", "/v1/kv/a?raw")).body, "1");
+    await client.stop();
+    await server.stop();
+  });
+});
