@@ -3,8 +3,7 @@
  * server does outside its store, and for registering a service.
  */
 
-import type { ServiceFields } from "../catalog/model/records.ts";
-import { connectDestinationName } from "../catalog/model/records.ts";
+import { connectDestinationName, type ServiceFields } from "../catalog/model/records.ts";
 import { sameName } from "../types/names.ts";
 import type { Permission } from "./authorizer.ts";
 

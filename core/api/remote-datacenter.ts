@@ -1,8 +1,7 @@
 /** The requests that go to another datacenter, and their token. */
 import type { Caller } from "../acl/acl.ts";
 import { isUnknownTokenError } from "../acl/denial.ts";
-import type { Command } from "../catalog/model/commands.ts";
-import { isPrimaryDatacenterCommand } from "../catalog/model/commands.ts";
+import { type Command, isPrimaryDatacenterCommand } from "../catalog/model/commands.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { WriteOptions } from "./store.ts";
 

@@ -15,9 +15,8 @@
  * rejects waits until the reason is gone, or newer news replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
-import { dependsOnNodeHealth } from "../../catalog/apply/sessions.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
-import { serfHealth } from "../../catalog/model/check-ids.ts";
+import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import {
   type CheckFields,
   type CheckStatus,

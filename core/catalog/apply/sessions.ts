@@ -21,8 +21,6 @@ import { topics } from "../tables/watch.ts";
 import { deleteKey, findSession, releaseLockOfEndedSession } from "./kv.ts";
 import { deletePreparedQuery } from "./prepared-queries.ts";
 
-export { dependsOnNodeHealth } from "../model/check-ids.ts";
-
 export function createSession(tables: Tables, index: LogIndex, fields: NewSession): SessionRecord {
   const error = validateLookupId(fields.id);
   if (error !== undefined) throw new CommandRejected(`failed inserting session: index error: ${error}`);

@@ -7,8 +7,7 @@
  *   a check     checks; its service, or for a check of the node every service on it
  */
 import type { LogIndex } from "../../types/ids.ts";
-import type { CheckRecord, ServiceRecord } from "../model/records.ts";
-import { connectDestinationName } from "../model/records.ts";
+import { type CheckRecord, connectDestinationName, type ServiceRecord } from "../model/records.ts";
 import { caseInsensitiveKey } from "./table.ts";
 import type { Tables } from "./tables.ts";
 import { topics } from "./watch.ts";

@@ -12,8 +12,15 @@ import type { CaRecord } from "../model/ca-records.ts";
 import type { RecordChange } from "../model/changes.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import type { CoordinateEntry, OutageRecord, Topic } from "../model/queries.ts";
-import type { AutopilotRecord, CheckRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
-import { connectDestinationName } from "../model/records.ts";
+import {
+  type AutopilotRecord,
+  type CheckRecord,
+  connectDestinationName,
+  type LeaderTime,
+  type NodeRecord,
+  type ServiceRecord,
+  type SessionRecord,
+} from "../model/records.ts";
 import { idKey } from "../model/uuid.ts";
 import { copyAclTables, createAclTables } from "./acl-tables.ts";
 import { ChangeLog } from "./change-log.ts";

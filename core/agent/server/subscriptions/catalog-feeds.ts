@@ -6,8 +6,7 @@
  */
 import type { Catalog } from "../../../catalog/catalog.ts";
 import type { RecordChange } from "../../../catalog/model/changes.ts";
-import type { ServiceRecord } from "../../../catalog/model/records.ts";
-import { connectDestinationName } from "../../../catalog/model/records.ts";
+import { connectDestinationName, type ServiceRecord } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { healthQueryForSubscription, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
