@@ -63,6 +63,8 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
       ({ Schedule }) =>
         new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) }),
     );
+  // `start` reports a failure, but is called only after the server has started.
+  schedule?.catch(() => {});
 
   const needs = () => statusPermissions;
   const status = async (): Promise<string> => {
@@ -81,8 +83,8 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   if (settings === undefined || schedule === undefined) return {};
 
   extend(leaderRoutines, {
-    start: () => void schedule.then((loaded) => loaded.lead()),
-    stop: () => void schedule.then((loaded) => loaded.follow()),
+    start: () => schedule.then((loaded) => loaded.lead()),
+    stop: () => schedule.then((loaded) => loaded.follow()),
   });
   return {
     async start() {

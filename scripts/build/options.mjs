@@ -27,7 +27,7 @@ export const common = {
 export const requireBuiltins = { "globalThis.process.getBuiltinModule": "require" };
 
 /** The files that only export names of other files, for plugins. */
-const barrel = /\/(?:(?:agent|http)\/(?:internal|extension)|plugin\/mod)\.ts$/;
+const barrel = /[\\/](?:(?:agent|http)[\\/](?:internal|extension)|plugin[\\/]mod)\.ts$/;
 
 /**
  * An esbuild plugin that gives each importer a copy of a barrel file, with only the statements that
@@ -39,9 +39,10 @@ export const trimBarrels = {
   setup(program) {
     program.onResolve({ filter: barrel }, ({ kind, importer, path, resolveDir }) => {
       if (kind !== "import-statement") return undefined;
-      const lists = [...readFileSync(importer, "utf8").matchAll(/\{([^{}]*)\} from "(.*)"/g)].filter(
-        (match) => match[2] === path,
-      );
+      const source = readFileSync(importer, "utf8");
+      const lists = [...source.matchAll(/\{([^{}]*)\} from "(.*)"/g)].filter((match) => match[2] === path);
+      // Any other form, such as `import *`, needs the whole file.
+      if (lists.length < source.split(`"${path}"`).length - 1) return undefined;
       return { path: resolve(resolveDir, path), suffix: `?${lists.flatMap(([, list]) => valueNames(list))}` };
     });
     program.onLoad({ filter: barrel }, ({ path, suffix }) => {

@@ -19,6 +19,7 @@ export const areas = {
       ...["apply/kv", "apply/sessions", "model/validate-session", "query/sessions", "tables/lock-delays"].map(
         (name) => `core/catalog/${name}.ts`,
       ),
+      "core/catalog/model/check-ids.ts",
       "core/endpoints/session.ts",
       "plugins/http/routes/session.ts",
       "plugins/cli/lock",
