@@ -120,6 +120,7 @@ describe("Consul snapshot import", () => {
     for (const [type, value, reason] of rejections) await assert.rejects(translated(await extended(type, value)), reason);
   });
 
+  // `foldCase` stops its search at the first capital, which saves seconds here.
   const filler = "X".repeat(4 * 1024 * 1024);
   const hoarded: Readonly<Record<string, (name: string) => readonly [type: number, value: Encodable]>> = {
     indexes: (name) => [16, { Key: `service.${name}${filler}`, Value: 1 }],
