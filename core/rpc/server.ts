@@ -358,9 +358,12 @@ class Server implements RpcServer {
     let buffered = 0;
     const serveNext = async (): Promise<boolean> => {
       const request = await readRequest(reader, limits);
-      account.give(buffered);
-      buffered = reader.capacity;
-      account.charge(buffered);
+      // Each charge counts as garbage to come, and pipelined requests share one buffer.
+      if (reader.capacity !== buffered) {
+        account.give(buffered);
+        buffered = reader.capacity;
+        account.charge(buffered);
+      }
       return request !== undefined && this.#serveCall(request, stream, cancel, handlers);
     };
     try {

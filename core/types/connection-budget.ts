@@ -163,7 +163,9 @@ export class Account implements ConnectionAccount {
   #makeRoom(length: number, isAllocated: boolean): boolean {
     const isFull = this.#root.bytes + length > this.#bytesMax;
     const hasRoom = this.#evictFor(length);
-    this.#onDemand(hasRoom || isAllocated ? length : Math.min(length, refusedInputBytesMax), isFull || !hasRoom);
+    // A closed connection is refused, too, but a peer that hangs up is no sign of a flood.
+    const isOverShare = !hasRoom && this.#usage !== undefined;
+    this.#onDemand(hasRoom || isAllocated ? length : Math.min(length, refusedInputBytesMax), isFull || isOverShare);
     return hasRoom;
   }
 

@@ -89,6 +89,21 @@ describe("unauthenticated callers at the server port", () => {
       assert.equal(cancels[0]?.aborted, true);
     });
 
+  it("the RPC server counts the buffer of pipelined calls as garbage once, and not for each call", async () => {
+    const garbageOf = async (count: number): Promise<number> => {
+      let garbage = 0;
+      const { world } = await serving(ping, {}, new ConnectionBudget(1_000_000, (length) => (garbage += length)));
+      const stream = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
+      const request = encodeRequest({ sequence: 1, method: "Status.Ping", args: {} });
+      stream.write(concat([Uint8Array.of(firstByte.consul), ...Array(count).fill(request)]));
+      const reader = new ValueReader(stream);
+      for (let left = count; left > 0; left--) await world.settle(readResponse(reader));
+      return garbage;
+    };
+    const ratio = (await garbageOf(200)) / (await garbageOf(100));
+    assert.ok(ratio < 2.1, `twice the calls count ${ratio} times as much`);
+  });
+
   it("the RPC server decodes large arguments in a later turn, and small ones at once", async () => {
     const clock = new VirtualClock();
     const tasks: (() => void)[] = [];

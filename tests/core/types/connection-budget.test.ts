@@ -16,6 +16,15 @@ describe("the budget of connections", () => {
     assert.equal(connectionBytesMax({ heap: 600, total: 1200 }), 200);
   });
 
+  it("the connection budget reports itself full when it refuses an open connection, but not a closed one", () => {
+    const reports: boolean[] = [];
+    const budget = new ConnectionBudget(100, (_length, isFull) => reports.push(isFull));
+    const account = budget.open({ port: "rpc", host: "a", evict() {} }, 10) ?? assert.fail("it was refused");
+    assert.deepEqual([account.take(70), reports.at(-1)], [false, true]);
+    account.close();
+    assert.deepEqual([account.take(1), reports.at(-1)], [false, false]);
+  });
+
   it("one address gets three quarters of the connection budget at a port, and at most 256 MiB", () => {
     for (const [bytesMax, share] of [
       [100, 75],
