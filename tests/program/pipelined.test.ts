@@ -1,6 +1,7 @@
 /**
  * Small questions that arrive all at once do not keep the others waiting: no turn of the event loop
- * takes longer than 30 ms of CPU time, on any port.
+ * takes longer than 30 ms of CPU time, on any port. The engine's own garbage collections are left
+ * out: each attempt causes one, and it alone can take that long.
  */
 import net from "node:net";
 import { after, before } from "node:test";
@@ -12,7 +13,7 @@ import { type Ports, RunningAgent } from "../support/program.ts";
 import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
 
 const turnMax = 30;
-/** A turn that is too long must be so each time: garbage collection may hit any of them. */
+/** A turn that is too long must be so each time: the first attempt also compiles the code. */
 const attemptsMax = 3;
 const connections = 48;
 /**
@@ -102,7 +103,7 @@ describe("event loop blocking by pipelined requests", needsTurnMeter, () => {
       const sendAll = async (): Promise<void> => {
         await Promise.all(Array.from({ length: connections }, () => send(agent.ports[pipeline.port], pipeline)));
       };
-      do turns.push(await meter.longest(sendAll));
+      do turns.push((await meter.measure(sendAll)).longestWithoutGc);
       while (Math.min(...turns) > turnMax && turns.length < attemptsMax);
       assert.ok(Math.min(...turns) <= turnMax, `turns of ${turns.join(", ")} ms each time`);
     });

@@ -16,28 +16,49 @@ export const needsTurnMeter: { readonly skip: string | false } = {
 const script = `
   import { openSync, readSync } from "node:fs";
   import http from "node:http";
+  import { constants } from "node:perf_hooks";
   // The first number is the time for which the thread has run, in nanoseconds.
   const thread = openSync("/proc/self/task/" + process.pid + "/schedstat", "r"), line = Buffer.alloc(100);
   const used = () => parseInt(line.latin1Slice(0, readSync(thread, line, 0, 100, 0))) / 1e6;
-  let measuring = false, worst = 0, begun = 0, start = 0;
+  let measuring = false, turns = [], begun = 0, start = 0, from = 0;
+  const collections = [];
+  new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: "gc" });
+  const withoutGc = ({ cpu, from, to }) => collections
+    .filter(({ startTime, detail }) => startTime >= from && startTime < to && !(detail.flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED))
+    .reduce((rest, { duration }) => rest - duration, cpu);
+  const maximum = (times) => Math.round(times.reduce((left, right) => Math.max(left, right), 0));
   const tick = () => {
-    const now = used();
-    worst = Math.max(worst, now - begun);
+    const now = used(), to = performance.now();
+    if (now > begun) turns.push({ cpu: now - begun, from, to });
     begun = now;
+    from = to;
     if (measuring) setImmediate(tick);
   };
   const begin = () => {
     start = begun = used();
+    from = performance.now();
     setImmediate(tick);
   };
   http.createServer((request, response) => {
-    const found = { longest: Math.round(worst), total: Math.round(begun - start) };
+    const found = {
+      longest: maximum(turns.map(({ cpu }) => cpu)),
+      longestWithoutGc: maximum(turns.map(withoutGc)),
+      total: Math.round(begun - start),
+    };
     measuring = request.url === "/begin";
-    worst = 0;
+    turns = [];
     response.end(JSON.stringify(found));
     if (measuring) begin();
   }).listen(Number(process.env.TURN_METER_PORT), "127.0.0.1").unref();
 `;
+
+/** Milliseconds of CPU time. */
+interface TurnTimes {
+  readonly longest: number;
+  /** Without the collections that the engine starts. Those that the program forces count. */
+  readonly longestWithoutGc: number;
+  readonly total: number;
+}
 
 export class TurnMeter {
   readonly #port: number;
@@ -58,8 +79,8 @@ export class TurnMeter {
     };
   }
 
-  /** The longest turn during `act`, and all its turns together, in milliseconds. */
-  async measure(act: () => Promise<void>): Promise<{ readonly longest: number; readonly total: number }> {
+  /** The longest turn during `act`, and all its turns together. */
+  async measure(act: () => Promise<void>): Promise<TurnTimes> {
     await this.#request("/begin");
     try {
       await act();
