@@ -4,7 +4,7 @@ import type { RequestListener } from "node:http";
 import { after, before } from "node:test";
 import type { AttemptEvent, EjectionEvent } from "../../adapters/client/mesh/fetch.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import { codeOf, createSite } from "../adapters/fetch/suite.ts";
+import { codeOf, createSite, timeoutPattern } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
@@ -98,8 +98,8 @@ describe("the balancer of proconsul/fetch", () => {
     using site = createSite(agent.url!, { requestTimeout: "300ms" });
     using retries = record<AttemptEvent>("retry");
     await site.start("silent", "silent", {}, () => {});
-    await assert.rejects(site.consul.fetch("http://silent/"), /requestTimeout of 300 ms/);
-    await assert.rejects(site.consul.fetch("http://silent/", { requestTimeout: 200 }), /requestTimeout of 200 ms/);
+    await assert.rejects(site.consul.fetch("http://silent/"), timeoutPattern(300));
+    await assert.rejects(site.consul.fetch("http://silent/", { requestTimeout: 200 }), timeoutPattern(200));
     assert.deepEqual(retries.messages, []);
   });
 

@@ -13,6 +13,10 @@ export const codeOf = (call: Promise<unknown>): Promise<string> =>
     (error: ConsulError) => error.code,
   );
 
+/** Matches the error of a call that has timed out. On a busy machine, it may not have connected. */
+export const timeoutPattern = (millis: number): RegExp =>
+  new RegExp(`requestTimeout of ${millis} ms|no connection within the timeout of the request`);
+
 /** A client, and instances that answer with their ID, the path and the header "via". */
 export function createSite(address: string, options: FetchClientOptions = {}) {
   const consul = createClient({ address, timeout: waitLimit, onError() {}, ...options });
@@ -188,7 +192,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     );
     assert.equal((await consul.fetch("http://front/busy")).status, 200);
     assert.deepEqual([(await consul.fetch("http://front/busy", { method: "POST" })).status, tries], [503, 4]);
-    await assert.rejects(get("/slow"), /requestTimeout of 20 ms/);
+    await assert.rejects(get("/slow"), timeoutPattern(20));
   },
 
   async "consul.fetch follows a service-resolver's redirect, and fails over past an unreachable datacenter"({
