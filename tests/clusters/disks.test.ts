@@ -232,7 +232,7 @@ describe("a server whose disk is full", () => {
     }
     await diskOf(full).fill(0);
     await group.restart(full);
-    assert.match(full.agent.output, /cannot write to its disk.*Installed remote snapshot/s);
+    await group.said(/cannot write to its disk.*Installed remote snapshot/s, [full]);
     await diskOf(full).clear(0);
     await group.said(writesAgain, [full]);
     await group.kill(full);

@@ -42,5 +42,8 @@ for (const [name, command] of Object.entries({ Consul: "path" in found ? found.p
     assert.doesNotMatch(server.output, /marking health critical/, "gossip has not noticed the reboot");
     const third = await boot("");
     assert.ok((await sessions()).includes(third));
-    assert.match(client?.output ?? "", /cannot end sessions from before this machine's boot/);
+    await waitFor(
+      async () => client?.output ?? "",
+      (output) => output.includes("cannot end sessions from before this machine's boot"),
+    );
   });
