@@ -104,7 +104,7 @@ export function testRestarts(address: () => string, management?: string): void {
     assert.deepEqual(await statuses(), ["critical", "passing", "passing"]);
   });
 
-  for (const [place, options] of Object.entries({ "this machine": {}, "another machine": { hostname: "other", ttl: "3s" } }))
+  for (const [place, options] of Object.entries({ "this machine": {}, "another machine": { hostname: "other", ttl: "10s" } }))
     it(`a registration reports nothing while a process of ${place} has its ID, and returns after that crashes`, async (test) => {
       const { name, admin, start, statuses } = await openService(test);
       const port = async () => (await admin.request<{ Port: number }>(`/v1/agent/service/${name}`)).Port;
