@@ -446,8 +446,8 @@ class Writer {
 const entrySlots = 4;
 /** The form of a value that is decoded already. */
 const notRaw = -1;
-/** The form of a list of raw values, such as tags. */
-const rawList = -2;
+/** The form of a list of raw values, such as tags, is its negated length: at least two bytes. */
+const rawListMax = -2;
 
 /**
  * A map as `decode` returns it. Its keys, raw values and lists of those stay in the input until
@@ -506,11 +506,10 @@ export class LazyDecodedMap implements ValueMap {
   /** Like `forEachText`, with each value encoded. Only lists of text need no copy for that. */
   forEachEncoded(visit: (value: Bytes, key: string) => void): void {
     const { input, slots } = this;
-    const reader = new Reader(input, 0, Number.POSITIVE_INFINITY);
     for (let at = 0; at < slots.length; at += entrySlots) {
       const start = slots[at + 2] as number;
-      const bytes = slots[at + 3] === rawList ? input.subarray(start, reader.endOfRawList(start)) : encode(this.#valueAt(at));
-      visit(bytes, this.#keyAt(at));
+      const form = slots[at + 3] as number;
+      visit(form <= rawListMax ? input.subarray(start, start - form) : encode(this.#valueAt(at)), this.#keyAt(at));
     }
   }
 
@@ -558,14 +557,14 @@ export class LazyDecodedMap implements ValueMap {
   #valueAt(at: number): Value {
     const value = this.slots[at + 2] as Value;
     const length = this.slots[at + 3] as number;
-    if (length === rawList) return new Reader(this.input, value as number, Number.POSITIVE_INFINITY).value(0);
+    if (length <= rawListMax) return new Reader(this.input, value as number, Number.POSITIVE_INFINITY).value(0);
     return length === notRaw ? value : this.input.subarray(value as number, (value as number) + length);
   }
 
   #textAt(at: number): TextOrValue {
     const value = this.slots[at + 2] as Value;
     const length = this.slots[at + 3] as number;
-    if (length === rawList) return new Reader(this.input, value as number, 0).texts();
+    if (length <= rawListMax) return new Reader(this.input, value as number, 0).texts();
     return length === notRaw ? value : textIn(this.input, value as number, length);
   }
 
@@ -661,7 +660,7 @@ class Reader {
       const rawLength = this.#rawLength();
       const isRawList = rawLength === notRaw && depth + 1 < depthMax && this.#skipRawList();
       slots[at + 2] = isRawList ? start : rawLength === notRaw ? this.value(depth + 1) : this.#take(rawLength);
-      slots[at + 3] = isRawList ? rawList : rawLength;
+      slots[at + 3] = isRawList ? start - this.at : rawLength;
     }
     return new LazyDecodedMap(this.#bytes, slots);
   }
@@ -674,12 +673,6 @@ class Reader {
       texts[index] = textIn(this.#bytes, this.#take(length), length);
     }
     return texts;
-  }
-
-  endOfRawList(start: number): number {
-    this.at = start;
-    this.#skipRawList();
-    return this.at;
   }
 
   /** Skips the next value and returns true if it is a list of raw values, and not empty. */
