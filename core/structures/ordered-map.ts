@@ -116,6 +116,8 @@ export class OrderedMap<Value> {
 
   /** The values that {@link scan} would visit. */
   valuesOf(prefix: string): Value[] {
+    // Comparing the keys would load each of them from memory.
+    if (prefix === "") return this.#tree.valuesArray();
     const found: Value[] = [];
     this.scan(prefix, (_key, value) => {
       found.push(value);
