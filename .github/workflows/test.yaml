@@ -65,7 +65,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade test builds an earlier commit.
+          # The upgrade test builds the last release.
           fetch-depth: 0
           persist-credentials: false
       - name: Let root read the runner's clone

@@ -4,8 +4,8 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type RunningAgent, root, temporaryFolder } from "./program.ts";
 
-/** The baseline: the last release, or before the first one a commit with its data format. */
-const oldCommit = "da734369c1f471beba98d1981c4c5bacb5f13d72";
+/** The last release: 1.0.0-rc.1. */
+const oldCommit = "49a164a0936845430d0490bd9ab1fc1959a38f39";
 
 /** Added to the old version, because both builds have the same one until the next release. */
 const buildMetadata = `+${oldCommit.slice(0, 8)}`;
@@ -26,12 +26,19 @@ export function buildOldRelease(): string {
   execFileSync("git", ["archive", `--output=${archive}`, oldCommit, ...paths], { cwd: root });
   execFileSync("tar", ["-xf", archive], { cwd });
   for (const shared of ["node_modules", ".toolchain"]) symlinkSync(join(root, shared), join(cwd, shared));
-  const versionFile = join(cwd, "core/version.ts");
-  writeFileSync(versionFile, readFileSync(versionFile, "utf8").replace(/proconsulVersion = "[^"]+/, `$&${buildMetadata}`));
+  replaceInFile(join(cwd, "core/version.ts"), /proconsulVersion = "[^"]+/, `$&${buildMetadata}`);
+  // Terser is no longer installed. It only shrank the JavaScript client, which no agent loads.
+  replaceInFile(join(cwd, "scripts/build.mjs"), /import .* from "terser"/, "const minify = (code) => ({ code })");
   execFileSync(process.execPath, ["scripts/build.mjs"], { cwd });
   // Without these files, scripts/consul would install its own packages into the shared folders.
   for (const runtime of ["node", "bun", "deno"]) writeFileSync(join(cwd, `dist/.built-${runtime}`), "");
+  // That installation would also create the link through which the script starts Bun.
+  replaceInFile(join(cwd, "scripts/consul"), /exec "\S+\/bun\/consul"/, 'exec "$program"');
   return join(cwd, "scripts/consul");
+}
+
+function replaceInFile(path: string, pattern: RegExp, replacement: string): void {
+  writeFileSync(path, readFileSync(path, "utf8").replace(pattern, replacement));
 }
 
 export type Release = "old" | "new";
