@@ -201,14 +201,21 @@ export class SerfMembers {
   }
 }
 
-/** Converts SWIM's description of a member. */
-export function memberFromSwimState(state: Omit<MemberState, "incarnation" | "condition" | "goneAt">, ownPort: number): Member {
+/**
+ * Converts SWIM's description of a member. It gets the tags of `known` if those are the same,
+ * because each join brings the descriptions of all members, and decoding their tags is slow.
+ */
+export function memberFromSwimState(
+  state: Omit<MemberState, "incarnation" | "condition" | "goneAt">,
+  ownPort: number,
+  known?: SerfMember,
+): Member {
   const [protocolMin = 0, protocolMax = 0, protocolCur = 0, delegateMin = 0, delegateMax = 0, delegateCur = 0] = state.version;
   return {
     name: state.name,
     address: state.host,
     port: portOf(state, ownPort),
-    tags: decodeTags(state.meta),
+    tags: known !== undefined && isSameMeta(known.meta, state.meta) ? known.tags : decodeTags(state.meta),
     status: "none",
     protocolMin,
     protocolMax,

@@ -296,7 +296,8 @@ export class SerfMachine implements GossipMachine {
 
   #claimed(claim: PushNodeState): Member {
     const { name, address, port, meta, version, condition } = claim;
-    const member = memberFromSwimState({ name, address, port, meta, version, host: formatIp(address) ?? "" }, this.#ownPort);
+    const state = { name, address, port, meta, version, host: formatIp(address) ?? "" };
+    const member = memberFromSwimState(state, this.#ownPort, this.#members.get(name));
     return { ...member, status: condition === "left" ? "left" : condition === "dead" ? "failed" : "alive" };
   }
 
