@@ -133,6 +133,12 @@ const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes)\/|^doc
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;
 
+/**
+ * In the tier --long, these also run with the released executable. It is compiled to machine code,
+ * so it can have faults, and needs for memory, that Bun itself does not have.
+ */
+const ofReleasedExecutable = /^program\/(?:hostile-.*|memory-limit|large-lists|shortage|hanging-disk)$|^clusters\/crashes$/;
+
 /** These tests start `consul` on all three runtimes at once. */
 const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 
@@ -193,8 +199,9 @@ function testJob(suite, runtime, tier) {
 }
 
 function executableJobs(suite, tier) {
-  if (!ofExecutables.test(suite.name)) return [];
+  const isOfRelease = tier === "long" && ofReleasedExecutable.test(suite.name);
   return runtimeNames
+    .filter((name) => ofExecutables.test(suite.name) || (isOfRelease && name === "bun"))
     .map((name) => testJob(suite, name, tier))
     .map((job) => ({
       ...job,

@@ -18,6 +18,8 @@ import { type FaultKind, ok, type Recorder, type Role, type WatchKind } from "./
 export interface Program {
   readonly name: string;
   readonly path: string;
+  /** The single executable that some agents run instead of `path`. */
+  readonly executablePath?: string;
   /** The program that each agent runs until it is upgraded to `path`. */
   readonly oldPath?: string;
   /** Further arguments of `consul agent`. */
@@ -30,10 +32,10 @@ export interface Program {
 /** Real Consul ignores the runtime. */
 const members = [
   { name: "s1", role: "voter", runtime: "node" },
-  { name: "s2", role: "voter", runtime: "bun" },
+  { name: "s2", role: "voter", runtime: "bun", isExecutable: true },
   { name: "s3", role: "voter", runtime: "deno" },
-  { name: "replica", role: "replica", runtime: "node" },
-  { name: "c1", role: "client", runtime: "bun" },
+  { name: "replica", role: "replica", runtime: "bun" },
+  { name: "c1", role: "client", runtime: "bun", isExecutable: true },
   { name: "c2", role: "client", runtime: "deno" },
 ] as const;
 
@@ -73,6 +75,10 @@ interface NodeOptions {
   readonly recorder: Recorder;
 }
 
+function pathOf({ program, member }: NodeOptions): string {
+  return "isExecutable" in member ? (program.executablePath ?? program.path) : program.path;
+}
+
 export class Node {
   readonly name: string;
   readonly role: Role;
@@ -92,7 +98,7 @@ export class Node {
     this.role = options.member.role;
     this.machine = options.machine;
     this.#options = options;
-    this.#path = options.program.oldPath ?? options.program.path;
+    this.#path = options.program.oldPath ?? pathOf(options);
   }
 
   get agent(): RunningAgent {
@@ -155,7 +161,7 @@ export class Node {
   /** Stops the agent as a service manager does. Its next start uses the new release. */
   async stopForUpgrade(): Promise<void> {
     this.#isRunning = false;
-    this.#path = this.#options.program.path;
+    this.#path = pathOf(this.#options);
     this.agent.signal("SIGTERM");
     await this.agent.ended();
   }

@@ -1,5 +1,6 @@
 /** The history test, with the agents on Node, Bun and Deno. Proconsul must pass every check. */
 
+import { builtExecutable } from "../support/executable.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
 import { longFaults, watchKinds } from "./history.ts";
@@ -10,6 +11,7 @@ enterOwnNetwork();
 describeHistory({
   name: "Proconsul",
   path: consulPath,
+  executablePath: await builtExecutable(),
   args: { voter: [], replica: ["-read-replica"], client: [] },
   watchKinds,
   longFaults,

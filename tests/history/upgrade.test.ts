@@ -1,4 +1,5 @@
 /** The history test during a rolling upgrade from the old release. Every check must pass. */
+import { builtExecutable } from "../support/executable.ts";
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
@@ -11,6 +12,7 @@ if (!missingOldRelease())
   describeHistory({
     name: "a rolling upgrade of Proconsul",
     path: consulPath,
+    executablePath: await builtExecutable(),
     oldPath: buildOldRelease(),
     args: { voter: [], replica: ["-read-replica"], client: [] },
     watchKinds,
