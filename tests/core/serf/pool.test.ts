@@ -369,6 +369,17 @@ describe("a gossip pool", () => {
     );
   });
 
+  it("a gossip pool's merge check sees the new tags of a name that it knows", async () => {
+    const world = new VirtualWorld();
+    const refuse: NonNullable<PoolOptions["serf"]>["refuse"] = (members) =>
+      members.some(({ tags }) => tags["dc"] !== "dc1") ? "wrong datacenter" : undefined;
+    const a = await agent(world, "a", "10.0.0.1", { tags: { dc: "dc1" }, serf: { refuse: refuse as never } });
+    await agent(world, "b", "10.0.0.2", { tags: { dc: "dc1" } });
+    await agent(world, "b", "10.0.0.3", { tags: { dc: "dc2" } });
+    await world.settle(a.pool.join(["10.0.0.2"]));
+    await assert.rejects(world.settle(a.pool.join(["10.0.0.3"])), /wrong datacenter/);
+  });
+
   it("an encrypted gossip pool admits a member with the same key and rejects one with another key", async () => {
     const world = new VirtualWorld();
     const ring = (fill: number) => ({ keyring: new Keyring([new Uint8Array(32).fill(fill)]) });
