@@ -14,8 +14,10 @@ const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) =
  */
 function codeFlags(target) {
   const isTested = target === "linux-x64" && pinnedPackage("bun").version === process.versions.bun;
-  // Plugins are code from the disk.
-  return isTested && target === ownTarget ? ["--aot", "--aot-allow-code-from-disk"] : ["--bytecode"];
+  if (!isTested || target !== ownTarget) return ["--bytecode"];
+  // Plugins are code from the disk. In spite of `noAutoload`, Bun would resolve them by the
+  // tsconfig.json of the current folder or one above it, which can name any other file.
+  return ["--aot", "--aot-allow-code-from-disk", "--compile-exec-argv=--tsconfig-override=/dev/null"];
 }
 
 function pinnedPackage(name) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run } from "./program.ts";
+import { run, temporaryFolder } from "./program.ts";
 
 /** Fills a folder with the files by which an attacker could make a runtime run code. */
 export function plantIn(folder: string): void {
@@ -21,6 +21,11 @@ export function plantIn(folder: string): void {
 /** Types `consul`, spelled as `words`, in a planted folder. Fails if the folder has any effect. */
 export async function assertIgnored(folder: string, ...words: readonly string[]): Promise<void> {
   const { stdout, stderr } = await run("env", [...words, "kv", "get", "-http-addr=127.0.0.1:1", "a"], { cwd: folder });
+  // Only for a plugin does an executable look for code on the disk.
+  const plugin = join(temporaryFolder(), "a.mjs");
+  writeFileSync(plugin, 'export default { name: "a", discover: () => ["10.0.0.1"] };', { mode: 0o644 });
+  const discovery = await run("env", [...words, "discover", `-plugin=${plugin}`, "provider=a"], { cwd: folder });
   assert.equal(existsSync(join(folder, "ran")), false);
+  assert.equal(discovery.stdout, "10.0.0.1\n", discovery.stderr);
   assert.match(stdout + stderr, /^Error.*"http:\/\/127\.0\.0\.1:1\/.*connection refused/);
 }

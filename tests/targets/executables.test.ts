@@ -42,6 +42,12 @@ describe("scripts/executable", () => {
       }
     });
 
+  it("Bun's executable for Linux on x64 is machine code, and does not act as Bun", async () => {
+    const { stdout, stderr } = await run(await builtExecutable("bun"), ["--print", "6 * 7"], { env: { BUN_BE_BUN: "1" } });
+    if (process.arch === "x64") assert.match(stderr, /doesn't include the Bun command line/);
+    else assert.equal(stdout, "42\n");
+  });
+
   it("Node's executable runs an agent with the flags that save memory, and accepts its code cache", async () => {
     const plugin = join(temporaryFolder(), "flags.mjs");
     writeFileSync(plugin, 'console.log("flags:", ...process.execArgv); export default { name: "flags", discover: () => [] };');
