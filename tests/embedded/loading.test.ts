@@ -179,6 +179,18 @@ describe("a faulty plugin", () => {
     for (const [, line] of cases) assert.match(log.join("\n"), line);
   });
 
+  it("a plugin's filter refuses a value with an AgentError, also one from another copy of the package", async () => {
+    const otherCopy =
+      'class AgentError extends Error { name = "AgentError"; constructor(code, { message }) { super(message); this.code = code } }';
+    const filter = 'hooks.onFilter("registerService", () => { throw new AgentError("bad-request", { message: "no owner" }) })';
+    for (const head of ['import { AgentError } from "proconsul/plugin";', otherCopy]) {
+      await using folder = folderWith({ "a.mjs": `${head}\nexport default { name: "a", setup({ hooks }) { ${filter} } }` });
+      await using agent = await createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] } });
+      const response = await agent.fetch("/v1/agent/service/register", { method: "PUT", body: '{"Name":"web"}' });
+      assert.deepEqual([response.status, await response.text()], [400, "no owner"]);
+    }
+  });
+
   it("a plugin that hangs in start() or stop() times out, and repeated plugin errors are rate-limited", async () => {
     const log: string[] = [];
     const report = createErrorReporter(createRuntime({ logSink: (line) => log.push(line) }).logger);

@@ -114,6 +114,8 @@ function guardedHooks(plugin: string, hooks: Hooks, register: (act: () => void) 
             throw new Error("a plugin's hook filter must return the whole value, and must not be async");
           } catch (error) {
             if (error instanceof AgentError) throw error; // a refusal on purpose
+            // The plugin's other files may get the class from an installed copy of the package.
+            if (error instanceof Error && error.name === "AgentError") throw new AgentError((error as AgentError).code, error);
             report(plugin, `failed in ${hook}`, error);
             return value;
           }
