@@ -125,10 +125,11 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
 
   it("a Durable Object agent stays awake while it streams its log", async (test) => {
     const { put, send } = await start(test);
-    const { body } = await send("/v1/agent/monitor");
+    // Node's `fetch` cancels an unread body when its response is garbage-collected.
+    const response = await send("/v1/agent/monitor");
     await put("/v1/agent/check/register", { Name: "beat", TTL: "100ms" });
     let received = "";
-    for await (const piece of body!) {
+    for await (const piece of response.body!) {
       received += Buffer.from(piece);
       if (received.includes("Check missed TTL")) return;
     }
