@@ -42,7 +42,10 @@ describe("a server whose memory is full", () => {
       let count = 0;
       while (count < writesMax && (await write(server, count)).status === 200) count++;
       assert.ok(count > 20, `only ${count} writes fit`);
-      const refused = await write(client, count);
+      // On Bun, the measured memory varies by a quarter, so more writes may fit after a refusal.
+      const countMax = count * 1.5;
+      let refused = await write(client, count);
+      while (refused.status === 200 && ++count < countMax) refused = await write(client, count);
       assert.deepEqual([refused.status, /Insufficient memory on the leader: .* Delete keys/.test(refused.body)], [507, true]);
       await server.said(/memory is over 85 % full/);
       await client.stop();
