@@ -98,11 +98,15 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => 
  * after the last test, because it would otherwise continue until the runner gives up.
  */
 const lingerMax = 30_000;
+const reportTimeout = 5000;
 if (process.env["TEST_TIER"] !== undefined) after(() => void setTimeout(exitWithOpenResources, lingerMax).unref());
 
-function exitWithOpenResources(): never {
+function exitWithOpenResources(): void {
   console.error(`After the last test, these resources are still open: ${process.getActiveResourcesInfo().join(", ")}`);
-  process.exit(1);
+  process.exitCode = 1;
+  // Node's reporter prints the errors of failed tests only if the process ends by itself.
+  for (const child of startedHere) child.kill("SIGKILL");
+  setTimeout(() => process.exit(1), reportTimeout).unref();
 }
 
 /** Consul's default ports. */
