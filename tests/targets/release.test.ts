@@ -20,6 +20,11 @@ describe("scripts/release", { skip: missingControlPlane() }, () => {
       `proconsul_${proconsulVersion.replace("-", "~")}-1_amd64.deb`,
     ];
     assert.deepEqual(readdirSync(folder).sort(), ["SHA256SUMS", ...files]);
+    const guide = readFileSync(join(root, "docs/guides/installing.md"), "utf8");
+    assert.deepEqual(
+      files.filter((file) => !guide.includes(`\`${file}\``)),
+      [`${name}-playground.html`, `${name}-site.tar.gz`],
+    );
     const inFolder = async (command: string, ...args: string[]) => (await run(command, args, { cwd: folder })).stdout;
     assert.equal(await inFolder("sha256sum", "--check", "SHA256SUMS"), files.map((file) => `${file}: OK\n`).join(""));
     assert.match(await inFolder("tar", "-tf", `${name}-darwin-arm64.tar.gz`), /\/bin\/consul\n.*\/copyright\n/);
