@@ -24,8 +24,11 @@ import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeRe
 const sentAheadBytesMax = 65_536;
 /** After its last answer, a connection reads this much, so that its client gets to read. */
 const lingerBytesMax = 1_048_576;
-/** A longer request joins no batch, because its further pieces would pile up meanwhile. */
-const batchedBytesMax = 4096;
+/**
+ * A longer request joins no batch. Handlers work in microtasks, after the whole batch has begun, so
+ * the request queue cannot hold back any of its members, however long their bodies take.
+ */
+const batchedBytesMax = 1024;
 /** An answer up to this size is never refused. It is charged only if the socket is full. */
 const smallBodyBytesMax = 16_384;
 /** Bun and TLS copy what a socket is given, so a client that does not read gets no more at once. */

@@ -13,6 +13,7 @@ import { emptyBytes } from "../../../../core/types/bytes.ts";
 import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
+const bodyBytesMax = 2000;
 const iteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const get = (target: string): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`;
 
@@ -24,7 +25,7 @@ function server() {
   const connections: HttpConnection[] = [];
   const owner: SharedServerContext = {
     async direct(request) {
-      if (request.method === "PUT") await request.body(1);
+      if (request.method === "PUT") await request.body(bodyBytesMax);
       handled.push(request.cancel.aborted ? `cancelled ${request.target}` : request.target);
       if (request.target === "/slow") now += 100;
       return { status: 200, headers: [], body: emptyBytes };
@@ -84,6 +85,16 @@ describe("a server with more requests than it can handle", () => {
     await handle(1);
     assert.equal(handled.length, 1);
     await handle(3);
+  });
+
+  it("the HTTP server lets other work run between expensive requests of 2 KB that follow a cheap one", async () => {
+    const { handled, connect, handle } = server();
+    const put = `PUT /slow HTTP/1.1\r\nHost: x\r\nContent-Length: ${bodyBytesMax}\r\n\r\n${"x".repeat(bodyBytesMax)}`;
+    // Like the events of sockets, these are separate tasks of one iteration.
+    for (const request of [get("/fast"), put, put, put]) setImmediate(() => connect("10.0.0.1", request));
+    await handle(2);
+    assert.deepEqual(handled, ["/fast", "/slow"]);
+    await handle(4);
   });
 
   it("the HTTP server forgets a waiting request when its connection closes", async () => {
