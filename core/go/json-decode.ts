@@ -207,8 +207,8 @@ function fieldName(fields: GoFields, key: string): string | undefined {
 
 function decodeMap(of: GoType, node: LiteralObject, context: Context | undefined, rules: Rules): DecodedFields {
   const values: Record<string, Decoded> = {};
-  for (const [key, value] of Object.entries(node))
-    setOwnProperty(values, key, decodeValue(of, value, context, rules) ?? zero(of));
+  for (const key of Object.keys(node))
+    setOwnProperty(values, key, decodeValue(of, node[key] as LiteralJson, context, rules) ?? zero(of));
   return values;
 }
 

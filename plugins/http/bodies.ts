@@ -34,7 +34,6 @@ import {
   string,
   struct,
 } from "../../core/go/json-decode.ts";
-import { setOwnProperty } from "../../core/go/text.ts";
 import { jsonReader } from "../../core/schema/read.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { StringMap } from "../../core/types/json.ts";
@@ -179,15 +178,11 @@ export const asStruct = (value: Decoded): DecodedFields | undefined =>
 export const asStructList = (value: Decoded): readonly DecodedFields[] =>
   Array.isArray(value) ? (value as readonly Decoded[]).map((item) => asStruct(item) ?? {}) : [];
 /**
- * Returns undefined for an absent map, because replies show `null` for that, and `{}` for an empty
- * map.
+ * For a value that was decoded as `map(string)`. Returns undefined for an absent map, because
+ * replies show `null` for that, and `{}` for an empty map.
  */
 export function asStringMap(value: Decoded): StringMap | undefined {
-  const given = asStruct(value);
-  if (given === undefined) return undefined;
-  const out: Record<string, string> = {};
-  for (const [key, item] of Object.entries(given)) setOwnProperty(out, key, asString(item));
-  return out;
+  return asStruct(value) as StringMap | undefined;
 }
 
 const [readService, readLocality] = [jsonReader(serviceFieldsShape), jsonReader(localityShape)];

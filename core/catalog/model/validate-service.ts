@@ -51,9 +51,11 @@ export function validateMetadata(meta: StringMap | undefined, reservedAllowed = 
 function validateMetaPair(key: string, value: string, reservedAllowed: boolean): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
-  if (utf8(key).length > metaKeyBytesMax) return `Key is too long (limit: ${metaKeyBytesMax} characters)`;
+  if (key.length > metaKeyBytesMax) return `Key is too long (limit: ${metaKeyBytesMax} characters)`;
   if (key.startsWith(metaReservedPrefix) && !reservedAllowed)
     return `Key prefix '${metaReservedPrefix}' is reserved for internal use`;
-  if (utf8(value).length > metaValueBytesMax) return `Value is too long (limit: ${metaValueBytesMax} characters)`;
+  // Encoding is slow, and a UTF-16 code unit takes at most three bytes.
+  if (value.length * 3 > metaValueBytesMax && utf8(value).length > metaValueBytesMax)
+    return `Value is too long (limit: ${metaValueBytesMax} characters)`;
   return undefined;
 }

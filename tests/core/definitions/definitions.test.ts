@@ -184,6 +184,8 @@ describe("metadata", () => {
     assert.equal(errorOf({ [`k${"x".repeat(127)}`]: "v".repeat(512) }), undefined);
     assert.match(String(errorOf({ ["x".repeat(129)]: "" })), /Key is too long \(limit: 128 characters\)$/);
     assert.match(String(errorOf({ k: "v".repeat(513) })), /Value is too long \(limit: 512 characters\)$/);
+    assert.equal(errorOf({ k: "€".repeat(170) }), undefined);
+    assert.match(String(errorOf({ k: "€".repeat(171) })), /Value is too long/);
   });
 });
 
