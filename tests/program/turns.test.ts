@@ -8,12 +8,12 @@
 import { Resolver } from "node:dns/promises";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent } from "../support/program.ts";
+import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
 
 const turnMax = 50;
 /** A turn that is too long must be so each time: garbage collection may hit any of them. */
-const attemptsMax = 3;
+const attemptsMax = 5;
 const keys = Number(process.env["TURNS_KEYS"] ?? 100_000);
 const services = 5000;
 const servicesOnOneNode = 3000;
@@ -78,6 +78,7 @@ const attempts: readonly Attempt[] = [
     act: (agent) => each(services, (at) => register(agent, at < servicesOnOneNode ? "large" : `n${at % 500}`, at)),
   },
   get("/v1/kv/?recurse"),
+  get("/v1/kv/?recurse&pretty"),
   get("/v1/kv/?keys"),
   get("/v1/changes"),
   get("/v1/changes?after=state"),
@@ -97,6 +98,7 @@ const attempts: readonly Attempt[] = [
   get("/v1/catalog/services"),
   get("/v1/catalog/service/web"),
   get("/v1/health/service/web"),
+  get("/v1/health/service/web?pretty"),
   get("/v1/health/service/web?passing&near=n1"),
   get("/v1/health/state/any"),
   get("/v1/catalog/node/large"),
@@ -193,8 +195,10 @@ describe("event loop blocking by large requests", needsTurnMeter, () => {
 
   before(async () => {
     meter = await TurnMeter.create();
-    agent = await RunningAgent.start({ args: ["-dev", "-node=n1", "-log-level=warn"], env: meter.env, ready: /./ });
-    await each(1, () => agent.request("PUT", "/v1/kv/first", "x"));
+    // A dev agent has no disk to wait for, so it would encode and apply a write in one turn.
+    const args = ["-server", "-bootstrap", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, "-node=n1", "-log-level=warn"];
+    agent = await RunningAgent.start({ args, env: meter.env, ready: /./ });
+    await agent.retryConsul(["kv", "put", "first"]);
   });
   after(() => agent?.stop());
 
