@@ -42,8 +42,9 @@ describe("a server whose memory is full", () => {
       let count = 0;
       while (count < writesMax && (await write(server, count)).status === 200) count++;
       assert.ok(count > 20, `only ${count} writes fit`);
-      // On Bun, the measured memory varies by a quarter, so more writes may fit after a refusal.
-      const countMax = count * 1.5;
+      // Bun updates the size of its heap only at a collection. If the figure falls just below the
+      // limit again, writes are accepted until the next one.
+      const countMax = process.env["CONSUL_RUNTIME"] === "bun" ? count * 1.5 : count;
       let refused = await write(client, count);
       while (refused.status === 200 && ++count < countMax) refused = await write(client, count);
       assert.deepEqual([refused.status, /Insufficient memory on the leader: .* Delete keys/.test(refused.body)], [507, true]);
