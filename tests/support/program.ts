@@ -86,9 +86,10 @@ export interface StartOptions {
 
 /** Processes to kill at the end, so that none outlives the tests. */
 const startedHere = new Set<ChildProcess>();
-process.once("exit", () => {
+function killChildren(): void {
   for (const child of startedHere) child.kill("SIGKILL");
-});
+}
+process.once("exit", killChildren);
 // The runner sends these signals to a file that takes too long. Without these handlers there would
 // be no "exit" event.
 for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => process.exit(1));
@@ -105,7 +106,7 @@ function exitWithOpenResources(): void {
   console.error(`After the last test, these resources are still open: ${process.getActiveResourcesInfo().join(", ")}`);
   process.exitCode = 1;
   // Node's reporter prints the errors of failed tests only if the process ends by itself.
-  for (const child of startedHere) child.kill("SIGKILL");
+  killChildren();
   setTimeout(() => process.exit(1), reportTimeout).unref();
 }
 
