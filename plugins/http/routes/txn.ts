@@ -28,7 +28,6 @@ import {
 } from "../../../core/go/json-decode.ts";
 import { indentJson, jsonArray, jsonArrayPieces, jsonString } from "../../../core/go/json-write.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
-import { Turns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, rejected } from "../../../core/types/errors.ts";
 import {
@@ -72,17 +71,13 @@ export function txnRoutes(context: ApiContext): readonly Route[] {
 
 async function transact(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
-  // A large transaction is parsed, applied and rendered in separate turns.
-  const turns = new Turns(context.clock);
   const ops = await readOps(context, request);
-  if (turns.over) await turns.next();
   const pretty = isPretty(request, agent);
   if (isReadOnly(ops)) return read(context, request, ops, pretty);
   const result = await agent.store.write({ kind: "txn", ops, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw rejected(result.message);
   if (result.kind !== "txn") throw rejected("the transaction returned no result");
   if (result.isCut === true) throw rejected(truncatedResultsMessage);
-  if (turns.over) await turns.next();
   return jsonReply(outcomeJson(result, undefined), pretty, result.errors.length > 0 ? 409 : 200);
 }
 
