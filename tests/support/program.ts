@@ -105,8 +105,9 @@ if (process.env["TEST_TIER"] !== undefined) after(() => void setTimeout(exitWith
 function exitWithOpenResources(): void {
   console.error(`After the last test, these resources are still open: ${process.getActiveResourcesInfo().join(", ")}`);
   process.exitCode = 1;
-  // Node's reporter prints the errors of failed tests only if the process ends by itself.
   killChildren();
+  // Node's reporter prints the errors of failed tests at this event, which `exit` does not cause.
+  process.emit("beforeExit", 1);
   setTimeout(() => process.exit(1), reportTimeout).unref();
 }
 
