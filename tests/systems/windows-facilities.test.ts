@@ -91,7 +91,7 @@ describe("an agent under Wine", needsWine, () => {
       assert.equal(await register(2), "");
 
       const saved = await wine.run([...consul, "snapshot", "save", `-http-addr=127.0.0.1:${http}`, "C:\\my config\\a.snap"]);
-      assert.equal(saved.code, 0, saved.output);
+      assert.equal(saved.code, 0, `${saved.output}\n${agent.output()}`);
       assert.match((await wine.run([...consul, "agent", "-dev", "-syslog"])).output, /syslog: that needs Linux/);
       wine.stop();
       assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
