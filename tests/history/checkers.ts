@@ -3,7 +3,7 @@
 import type { Millis } from "../../core/types/ids.ts";
 import { type KeyInput, type KeyOutput, keyModel } from "../simulator/checkers/history.ts";
 import { linearizable, type Model, type Operation } from "../simulator/checkers/linearizable.ts";
-import { groupBy, type History, type Lock, lockDelay, type Op, type Result, select, show } from "./history.ts";
+import { fillsDisk, groupBy, type History, type Lock, lockDelay, type Op, type Result, select, show } from "./history.ts";
 import { lockLiveness, watchLiveness, writeLiveness } from "./liveness.ts";
 
 export type Checker = (history: History) => Result;
@@ -213,7 +213,7 @@ function lookupsWithFullDisks(history: History): Result {
   const lookups = groupBy(select(history, "resolve", "read-stale"), ({ f, node }) => `${f} at ${node}`);
   const anomalies: string[] = [];
   let checked = 0;
-  for (const fault of select(history, "fault").filter(({ input }) => input.kind.startsWith("fill-"))) {
+  for (const fault of select(history, "fault").filter(({ input }) => fillsDisk(input.kind))) {
     for (const [name, ops] of lookups) {
       const during = ops.filter(({ invoke }) => fault.invoke <= invoke && invoke <= fault.complete);
       checked += during.length;

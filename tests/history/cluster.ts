@@ -25,7 +25,8 @@ export interface Program {
   /** Further arguments of `consul agent`. */
   readonly args: Readonly<Record<Role, readonly string[]>>;
   readonly watchKinds: readonly WatchKind[];
-  /** A whole run has these, and all short faults. */
+  /** A whole run has each short fault twice, and each long one once. */
+  readonly shortFaults: readonly FaultKind[];
   readonly longFaults: readonly FaultKind[];
 }
 

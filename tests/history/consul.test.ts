@@ -5,7 +5,7 @@
 import { it } from "../support/harness.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { findPeer } from "../support/peer.ts";
-import { longFaults } from "./history.ts";
+import { fillsDisk, longFaults, shortFaults } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
 enterOwnNetwork();
@@ -27,6 +27,8 @@ else
       args: { voter: [neverPromote], replica: [neverPromote], client: [] },
       // Consul has no stream of changes.
       watchKinds: ["default", "consistent", "health"],
+      // After its disk was full, Consul can panic with "log not found" at its next start.
+      shortFaults: shortFaults.filter((kind) => !fillsDisk(kind)),
       // Consul adds a server at a new address as a non-voter, which `neverPromote` makes it remain.
       longFaults: longFaults.filter((kind) => !/move|swap/.test(kind)),
     },

@@ -117,6 +117,10 @@ export const longFaults = [
 /** "upgrade" stops the next agent of the old release in an orderly way, and starts the new one. */
 export type FaultKind = (typeof shortFaults | typeof longFaults)[number] | "upgrade";
 
+export function fillsDisk(kind: FaultKind): boolean {
+  return kind.startsWith("fill-");
+}
+
 export type F = keyof Functions;
 export type Input<Name extends F> = Functions[Name][0];
 export type Value<Name extends F> = Functions[Name][1];

@@ -3,7 +3,7 @@
 import { builtExecutable } from "../support/executable.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
-import { longFaults, watchKinds } from "./history.ts";
+import { longFaults, shortFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
 enterOwnNetwork();
@@ -14,5 +14,6 @@ describeHistory({
   executablePath: await builtExecutable(),
   args: { voter: [], replica: ["-read-replica"], client: [] },
   watchKinds,
+  shortFaults,
   longFaults,
 });

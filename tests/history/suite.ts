@@ -16,7 +16,17 @@ import { Network } from "../support/network.ts";
 import { missingProgram, root } from "../support/program.ts";
 import { type Check, checkers } from "./checkers.ts";
 import { nodeNames, type Program } from "./cluster.ts";
-import { type F, type FaultKind, groupBy, type History, longFaults, type Result, select, shortFaults } from "./history.ts";
+import {
+  type F,
+  type FaultKind,
+  fillsDisk,
+  groupBy,
+  type History,
+  longFaults,
+  type Result,
+  select,
+  shortFaults,
+} from "./history.ts";
 import { lockLiveness } from "./liveness.ts";
 import { type Run, runTest } from "./run.ts";
 import { upgradeSchedule } from "./schedule.ts";
@@ -48,11 +58,8 @@ const successesMin = Math.ceil(operationsMin / 10_000);
 export function describeHistory(program: Program, knownFailures: Partial<Record<Check, string>> = {}): void {
   const skip = Network.missing() ?? missingProgram("nft", "nftables");
   const isUpgrade = program.oldPath !== undefined;
-  const planned = chosenFaults ?? [...shortFaults, ...shortFaults, ...program.longFaults];
-  // No machine loses power in a short fault.
-  const checks = (Object.keys(checkers) as Check[]).filter(
-    (name) => program.longFaults.length > 0 || checkers[name] !== lockLiveness,
-  );
+  const planned = chosenFaults ?? [...program.shortFaults, ...program.shortFaults, ...program.longFaults];
+  const checks = (Object.keys(checkers) as Check[]).filter((name) => hasFaultsFor(name, program));
   describe(`${program.name} under faults`, { skip }, () => {
     let run: Run;
     let folder: string;
@@ -107,6 +114,12 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
       });
     }
   });
+}
+
+function hasFaultsFor(check: Check, program: Program): boolean {
+  if (check === "DNS and stale reads go on while disks are full") return program.shortFaults.some(fillsDisk);
+  // No machine loses power in a short fault.
+  return checkers[check] !== lockLiveness || program.longFaults.length > 0;
 }
 
 function faultKind(name: string): FaultKind {

@@ -3,7 +3,7 @@ import { builtExecutable } from "../support/executable.ts";
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
-import { watchKinds } from "./history.ts";
+import { shortFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
 enterOwnNetwork();
@@ -16,6 +16,7 @@ if (!missingOldRelease())
     oldPath: buildOldRelease(),
     args: { voter: [], replica: ["-read-replica"], client: [] },
     watchKinds,
+    shortFaults,
     // Under these, the old release fails the checks of liveness.
     longFaults: [],
   });
