@@ -51,49 +51,74 @@ function install(wine: Wine, config: object): void {
   }
 }
 
+/** Starts an agent with a check of each facility, and the programs that it talks to. */
+async function startAgent(wine: Wine, runtime: readonly [string, ...string[]]) {
+  const [http, server, serf_lan, https, backup] = await freePorts(5);
+  const checks = [
+    // Under Wine, Deno sometimes panics on a connection to a named pipe.
+    ...(runtime[0] === "deno" ? [] : [{ name: "docker", docker_container_id: "web", args: ["true"] }]),
+    { name: "https", http: `https://127.0.0.1:${https}` },
+    { name: "running", os_service: "Eventlog" },
+    { name: "stopped", os_service: "Spooler" },
+  ].map((check) => ({ ...check, interval: "1s" }));
+  install(wine, {
+    ...{ server: true, bootstrap: true, bind_addr: "127.0.0.1", data_dir: "C:\\data", ui_config: { dir: "C:\\ui" } },
+    ...{ log_file: "C:\\logs\\", log_rotate_bytes: 100, log_rotate_max_files: 2, enable_local_script_checks: true },
+    ...{ checks, ports: { http, server, serf_lan, serf_wan: -1, dns: -1 } },
+  });
+  await trust(wine, pem("ca"));
+  const consul = [...runtime, `C:\\dist\\consul-${runtime[0]}.mjs`] as const;
+  wine.start(["node", "neighbours.cjs", String(https), String(backup)]);
+  const agent = wine.start([...consul, "agent", "-config-dir=C:\\my config\\"]);
+  return { agent, consul, checks, http, backup };
+}
+
+async function assertFacilitiesWork(wine: Wine, started: Awaited<ReturnType<typeof startAgent>>): Promise<void> {
+  const { agent, consul, checks, http, backup } = started;
+  const send = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
+
+  await waitFor(
+    () => send("/v1/health/state/any").catch(String),
+    (found) => found.match(/"passing"/g)?.length === checks.length && found.includes("service status: Stopped"),
+    (found) => `${found}\n${agent.output()}`,
+  );
+  const { Host, Memory, CPU } = JSON.parse(await send("/v1/agent/host"));
+  assert.deepEqual([Host.os, Memory.total > 0, CPU.length > 0], ["windows", true, true]);
+  assert.equal(await send("/ui/GIT~1/config"), "index");
+
+  const register = (Port: number) =>
+    send("/v1/agent/service/register", { method: "PUT", body: JSON.stringify({ Name: "web", Port }) });
+  assert.equal(await register(1), "");
+  await fetch(`http://127.0.0.1:${backup}`);
+  assert.equal(await register(2), "");
+
+  const saved = await wine.run([...consul, "snapshot", "save", `-http-addr=127.0.0.1:${http}`, "C:\\my config\\a.snap"]);
+  assert.equal(saved.code, 0, `${saved.output}\n${agent.output()}`);
+  assert.match((await wine.run([...consul, "agent", "-dev", "-syslog"])).output, /syslog: that needs Linux/);
+  wine.stop();
+  assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
+}
+
+/**
+ * Under Wine, Deno 2.9 panics on the output of about one child process in 250, in any program
+ * (https://github.com/tokio-rs/mio/issues/1819). No other failure gets another attempt.
+ */
+const denoPipePanic = /panicked at .*\\mio-.*\\named_pipe\.rs/;
+const attemptsMax = 3;
+
 describe("an agent under Wine", needsWine, () => {
   for (const runtime of [["node"], ["bun"], ["deno", "run", "--allow-all"]] as const)
     itWithCleanup(`an agent on ${runtime[0]} uses the facilities of Windows`, async (test) => {
-      const wine = new Wine();
-      test.after(() => wine.stop());
-      const [http, server, serf_lan, https, backup] = await freePorts(5);
-      const checks = [
-        // Under Wine, Deno sometimes panics on a connection to a named pipe.
-        ...(runtime[0] === "deno" ? [] : [{ name: "docker", docker_container_id: "web", args: ["true"] }]),
-        { name: "https", http: `https://127.0.0.1:${https}` },
-        { name: "running", os_service: "Eventlog" },
-        { name: "stopped", os_service: "Spooler" },
-      ].map((check) => ({ ...check, interval: "1s" }));
-      install(wine, {
-        ...{ server: true, bootstrap: true, bind_addr: "127.0.0.1", data_dir: "C:\\data", ui_config: { dir: "C:\\ui" } },
-        ...{ log_file: "C:\\logs\\", log_rotate_bytes: 100, log_rotate_max_files: 2, enable_local_script_checks: true },
-        ...{ checks, ports: { http, server, serf_lan, serf_wan: -1, dns: -1 } },
-      });
-      await trust(wine, pem("ca"));
-      const consul = [...runtime, `C:\\dist\\consul-${runtime[0]}.mjs`] as const;
-      wine.start(["node", "neighbours.cjs", String(https), String(backup)]);
-      const agent = wine.start([...consul, "agent", "-config-dir=C:\\my config\\"]);
-      const send = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
-
-      await waitFor(
-        () => send("/v1/health/state/any").catch(String),
-        (found) => found.match(/"passing"/g)?.length === checks.length && found.includes("service status: Stopped"),
-        (found) => `${found}\n${agent.output()}`,
-      );
-      const { Host, Memory, CPU } = JSON.parse(await send("/v1/agent/host"));
-      assert.deepEqual([Host.os, Memory.total > 0, CPU.length > 0], ["windows", true, true]);
-      assert.equal(await send("/ui/GIT~1/config"), "index");
-
-      const register = (Port: number) =>
-        send("/v1/agent/service/register", { method: "PUT", body: JSON.stringify({ Name: "web", Port }) });
-      assert.equal(await register(1), "");
-      await fetch(`http://127.0.0.1:${backup}`);
-      assert.equal(await register(2), "");
-
-      const saved = await wine.run([...consul, "snapshot", "save", `-http-addr=127.0.0.1:${http}`, "C:\\my config\\a.snap"]);
-      assert.equal(saved.code, 0, `${saved.output}\n${agent.output()}`);
-      assert.match((await wine.run([...consul, "agent", "-dev", "-syslog"])).output, /syslog: that needs Linux/);
-      wine.stop();
-      assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
+      for (let attempt = 1; ; attempt++) {
+        const wine = new Wine();
+        test.after(() => wine.stop());
+        const started = await startAgent(wine, runtime);
+        try {
+          return await assertFacilitiesWork(wine, started);
+        } catch (error) {
+          if (attempt === attemptsMax || !denoPipePanic.test(started.agent.output())) throw error;
+          console.log(`KNOWN FAILURE: Deno panicked on a pipe in attempt ${attempt}`);
+        }
+      }
     });
 });
