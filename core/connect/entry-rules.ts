@@ -4,7 +4,7 @@
  */
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { Shape } from "../schema/schema.ts";
-import { fromBase64, utf8 } from "../types/bytes.ts";
+import { exceedsUtf8Length, fromBase64 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
 import { foldCase } from "../types/names.ts";
@@ -214,7 +214,7 @@ function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intent
     if (source !== "*" && source.includes("*")) yield `${where}.Name: ${partial}`;
     if (Peer.includes("*")) yield `${where}.Peer cannot have a wildcard`;
     for (const [field, text] of Object.entries({ Name: source, Peer, Description }))
-      if (utf8(text).length > metaMax.valueBytes) yield `${where}.${field} exceeds maximum length ${metaMax.valueBytes}`;
+      if (exceedsUtf8Length(text, metaMax.valueBytes)) yield `${where}.${field} exceeds maximum length ${metaMax.valueBytes}`;
     if (LegacyMeta) yield `${where}.LegacyMeta must be omitted`;
     if (!Action && !Permissions) yield `${where}.Action must be set to 'allow' or 'deny'`;
     if (Action && Permissions) yield `${where}.Action must be omitted if Permissions are specified`;
@@ -241,8 +241,8 @@ export function* validateEntryMeta(meta: StringMap): ValidationErrors {
   const { pairs, keyBytes, valueBytes } = metaMax;
   if (Object.keys(meta).length > pairs) yield `Meta exceeds maximum element count ${pairs}`;
   for (const [key, value] of Object.entries(meta).slice(0, pairs)) {
-    if (utf8(key).length > keyBytes) yield `Meta key ${goQuote(key)} exceeds maximum length ${keyBytes}`;
-    if (utf8(value).length > valueBytes) yield `Meta value for key ${goQuote(key)} exceeds maximum length ${valueBytes}`;
+    if (exceedsUtf8Length(key, keyBytes)) yield `Meta key ${goQuote(key)} exceeds maximum length ${keyBytes}`;
+    if (exceedsUtf8Length(value, valueBytes)) yield `Meta value for key ${goQuote(key)} exceeds maximum length ${valueBytes}`;
   }
 }
 

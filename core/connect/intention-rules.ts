@@ -2,7 +2,7 @@
 import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
-import { toBase64, utf8 } from "../types/bytes.ts";
+import { exceedsUtf8Length, toBase64, utf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import { type Json, withoutEmpty } from "../types/json.ts";
@@ -74,5 +74,5 @@ function* validateEnd(side: string, { namespace, name }: IntentionEnd): Iterable
 }
 
 function* validateLength(subject: string, text: string, bytesMax: number): Iterable<string> {
-  if (utf8(text).length > bytesMax) yield `${subject} exceeds maximum length ${bytesMax}`;
+  if (exceedsUtf8Length(text, bytesMax)) yield `${subject} exceeds maximum length ${bytesMax}`;
 }

@@ -20,6 +20,12 @@ export function utf8(text: string): Bytes {
   return encoder.encode(text);
 }
 
+/** True if the UTF-8 encoding of a text has more than `bytesMax` bytes. */
+export function exceedsUtf8Length(text: string, bytesMax: number): boolean {
+  // Encoding is slow, and a UTF-16 code unit takes at most three bytes.
+  return text.length * 3 > bytesMax && utf8(text).length > bytesMax;
+}
+
 /** Decodes UTF-8. Invalid sequences become U+FFFD, and a leading byte order mark is dropped. */
 export function text(bytes: Bytes): string {
   return decoder.decode(bytes);

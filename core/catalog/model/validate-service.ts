@@ -3,7 +3,7 @@
  * catalog, or in a transaction.
  */
 import { formatMultiError } from "../../go/text.ts";
-import { utf8 } from "../../types/bytes.ts";
+import { exceedsUtf8Length } from "../../types/bytes.ts";
 import type { StringMap } from "../../types/json.ts";
 import { validateServicePorts } from "./ports.ts";
 import type { ServiceFields } from "./records.ts";
@@ -54,8 +54,6 @@ function validateMetaPair(key: string, value: string, reservedAllowed: boolean):
   if (key.length > metaKeyBytesMax) return `Key is too long (limit: ${metaKeyBytesMax} characters)`;
   if (key.startsWith(metaReservedPrefix) && !reservedAllowed)
     return `Key prefix '${metaReservedPrefix}' is reserved for internal use`;
-  // Encoding is slow, and a UTF-16 code unit takes at most three bytes.
-  if (value.length * 3 > metaValueBytesMax && utf8(value).length > metaValueBytesMax)
-    return `Value is too long (limit: ${metaValueBytesMax} characters)`;
+  if (exceedsUtf8Length(value, metaValueBytesMax)) return `Value is too long (limit: ${metaValueBytesMax} characters)`;
   return undefined;
 }

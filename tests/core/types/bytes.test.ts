@@ -1,8 +1,15 @@
-import { compareBytes, fromBase64, fromHex, toBase64, toHex } from "../../../core/types/bytes.ts";
+import { compareBytes, exceedsUtf8Length, fromBase64, fromHex, toBase64, toHex } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
 describe("bytes", () => {
+  it("exceedsUtf8Length is exact at the limit for characters of every width", () => {
+    for (const text of ["a", "é", "€€", "😀", "\ud800"]) {
+      const bytes = Buffer.byteLength(text);
+      assert.deepEqual([exceedsUtf8Length(text, bytes - 1), exceedsUtf8Length(text, bytes)], [true, false], text);
+    }
+  });
+
   it("toBase64 matches Buffer's encoding and round-trips through fromBase64", () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
