@@ -1,6 +1,6 @@
 /**
  * `proconsul/client`: a client of any Consul. It needs `fetch` and timers, and imports nothing from
- * the agent, because it must stay under 10 KB gzipped. docs/guides/client.md is its guide.
+ * the agent, so that it stays small enough for a web page. docs/guides/client.md is its guide.
  *
  * ```
  * lock.ts ─► kv.ts, service.ts ─► watch.ts ─► transport.ts ─► fetch

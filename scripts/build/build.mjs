@@ -68,8 +68,7 @@ await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
 const portableClient = { ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define };
-// A comment that names the map would count towards the client's 10 KB.
-await build({ ...portableClient, sourcemap: "external" });
+await build(portableClient);
 const { metafile } = await build({
   ...common,
   ...sourceMaps,

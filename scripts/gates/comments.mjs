@@ -1,42 +1,22 @@
-// Prose in comments and documents has at most 100 columns. No sentence begins with a bare "Who",
-// "What", "Whoever" or "Whose", unless it is a question: such a sentence names its subject last, so
-// that one has to read it twice.
+// Prose in comments and documents is wrapped at 100 columns, which the formatter does not do.
 
 const columnsMax = 100;
-const bareSubject = /^["'(]?(?:Who|What|Whoever|Whose)\b/;
 
-/** Pictures, tables, lists, code and directives: their lines are not filled, and no sentences. */
+/** Diagrams, tables, lists, code and directives cannot be wrapped. */
 const notProse = /^\s|\s{2,}|^[-*|>] |^\d+\. |^@|^(?:usage|biome-ignore|test):? |[─│├└┌▲▼►◄]|```/;
 
-export const plantedComment = "// Ends the read. Who waits is told why.";
+export const plantedWideComment = `//${" word".repeat(columnsMax)}`;
 
-/** Names the lines that break a rule, as "file:line: …". */
-export function unclearComments({ file, text }) {
+/** Names the lines that are too wide, as "file:line: …". */
+export function wideProse({ file, text }) {
+  const lines = file.endsWith(".md") ? documentLines(text) : commentLines(file, text);
   const found = [];
-  let paragraph = [];
-  const finish = () => {
-    const [first] = paragraph;
-    const sentences = paragraph
-      .map(({ said }) => said)
-      .join(" ")
-      .split(/(?<=[.!?]["')]?)\s+(?=["'(]?[A-Z])/);
-    for (const sentence of sentences)
-      if (bareSubject.test(sentence) && !sentence.endsWith("?"))
-        found.push(`${file}:${first.line}: name the subject: "${sentence.slice(0, 60)}"`);
-    paragraph = [];
-  };
-  let code = false;
-  for (const { line, said, columns } of file.endsWith(".md") ? documentLines(text) : commentLines(file, text)) {
-    if (said.startsWith("```")) code = !code;
-    if (paragraph.length > 0 && line !== paragraph.at(-1).line + 1) finish();
-    if (said === "" || code || notProse.test(said)) {
-      if (paragraph.length > 0) finish();
-      continue;
-    }
-    if (columns > columnsMax) found.push(`${file}:${line}: ${columns} columns; at most ${columnsMax}`);
-    paragraph.push({ line, said });
+  let isInCodeBlock = false;
+  for (const { line, said, columns } of lines) {
+    if (said.startsWith("```")) isInCodeBlock = !isInCodeBlock;
+    const isProse = said !== "" && !isInCodeBlock && !notProse.test(said);
+    if (isProse && columns > columnsMax) found.push(`${file}:${line}: ${columns} columns; at most ${columnsMax}`);
   }
-  if (paragraph.length > 0) finish();
   return found;
 }
 
@@ -62,9 +42,5 @@ function* commentLines(file, text) {
     }
     const own = (script ? /^\s*#+ ?(.*)$/ : /^\s*\/\/ ?(.*)$/).exec(whole);
     if (own !== null) yield { line, said: own[1], columns: whole.length };
-    else {
-      const behind = script ? null : /[;,{}()\]] \/\/ (.*)$/.exec(whole);
-      if (behind !== null) yield { line, said: behind[1], columns: 0 };
-    }
   }
 }

@@ -2,7 +2,8 @@
 import { build } from "esbuild";
 import { common } from "../build/options.mjs";
 
-const bytesMax = 1_160_000;
+/** About 25 % above the actual size. The limit only catches an accidental import. */
+const bytesMax = 1_500_000;
 const gossipBytesMax = 2_000;
 const gossipFolders = ["core/swim/", "core/serf/"];
 

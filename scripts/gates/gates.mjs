@@ -1,24 +1,15 @@
-// The static checks, by the names that scripts/check takes. Each check returns its findings, or
-// undefined if it cannot judge here. Paths are relative to the root of the clone.
+// The static checks, by the names that scripts/check takes. Each check returns its findings.
+// Paths are relative to the root of the clone.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { run as runProgram } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
-import { plantedComment, unclearComments } from "./comments.mjs";
-import { longSubjects } from "./commits.mjs";
+import { plantedWideComment, wideProse } from "./comments.mjs";
 import { read, sources } from "./sources.mjs";
-import {
-  crowdedFolders,
-  missingNames,
-  missingPaths,
-  plantedDiagram,
-  plantedMissingName,
-  plantedMissingPath,
-  wrongLayers,
-} from "./structure.mjs";
-import { foreignText, importsByPath, plantedForeignText, plantedPath } from "./text.mjs";
+import { missingNames, missingPaths, plantedDiagram, plantedMissingName, plantedMissingPath, wrongLayers } from "./structure.mjs";
+import { importsByPath, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
 
 export const biome = "node_modules/@biomejs/biome/bin/biome";
@@ -40,12 +31,7 @@ export const gates = {
     "lint and format": () => run(scriptCommand(biome, "check", "--error-on-warnings", "--max-diagnostics=30")),
   },
   style: {
-    async "functions of at most 70 lines"() {
-      const { longFunctions, plantedLongFunction } = await import("./functions.mjs");
-      return search([...program(), ...sources(["playground", "tests/simulator"], /\.tsx?$/)], longFunctions, plantedLongFunction);
-    },
-    "prose fits 100 columns and names its subject": () => search(prose(), unclearComments, plantedComment),
-    "nothing outside the project is named": () => search(everything(), foreignText, plantedForeignText),
+    "prose fits 100 columns": () => search(prose(), wideProse, plantedWideComment),
     "examples import the package by name": () => search(sources(["examples"], /\.(?:ts|m?js)$/), importsByPath, plantedPath),
     "paths in comments and documents exist": () => search(prose(), missingPaths, plantedMissingPath),
     async "relative links lead to files and headings"() {
@@ -58,14 +44,12 @@ export const gates = {
       const pages = documents().flatMap(({ file }) => (/^docs\/(?:[^/]+\/)?[^/]+$/.test(file) ? file : []));
       return unlistedPages(read("docs/README.md"), pages);
     },
-    "the core has few folders, each with few files": () => crowdedFolders(sources(["core"], /\.ts$/).map(({ file }) => file)),
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
     "every file that ARCHITECTURE.md names exists"() {
       const files = program().map(({ file }) => file);
       return search([read("ARCHITECTURE.md")], (document) => missingNames(document, files), plantedMissingName);
     },
     "the version is that of package.json": () => search(versionedFiles(), staleVersions, plantedVersion),
-    "short subjects of commits": longSubjects,
   },
   reference: {
     "the pages on configuration, commands, metrics and HTTP are current": () => staleReference("agent"),

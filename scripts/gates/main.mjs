@@ -17,7 +17,7 @@ await runScript("check", async () => {
     for (const [title, findingsOf] of Object.entries(gates[name])) {
       const started = Date.now();
       const findings = await findingsOf();
-      const word = findings === undefined ? "skipped" : findings.length === 0 ? "ok" : "FAILED";
+      const word = findings.length === 0 ? "ok" : "FAILED";
       console.log(`${word.padEnd(7)} ${name}: ${title} (${((Date.now() - started) / 1000).toFixed(1)} s)`);
       if (word !== "FAILED") continue;
       console.log(findings.join("\n"));

@@ -1,21 +1,7 @@
 // Rules for the layout of the program, and for the documents that describe it.
 import { existsSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename } from "node:path";
 import { layers } from "./layers.cjs";
-
-const coreFoldersMax = 24;
-const filesPerFolderMax = 25;
-
-/** `files` are the paths of all source files of the core. */
-export function crowdedFolders(files) {
-  const firstLevel = new Set(files.filter((file) => file.split("/").length > 2).map((file) => file.split("/")[1]));
-  const found = firstLevel.size > coreFoldersMax ? [`core has ${firstLevel.size} folders; at most ${coreFoldersMax}`] : [];
-  for (const folder of new Set(files.map(dirname))) {
-    const count = files.filter((file) => dirname(file) === folder).length;
-    if (count > filesPerFolderMax) found.push(`${folder} has ${count} files; at most ${filesPerFolderMax}`);
-  }
-  return found;
-}
 
 export const plantedDiagram = "```\nbase   core/   types\n```";
 

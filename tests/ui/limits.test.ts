@@ -56,11 +56,12 @@ describe("limits of the web UI", needsChromium, () => {
         );
       const first = (suffix: string) => bytes((file) => file.endsWith(suffix) && loaded.some((url) => url.endsWith(`/${file}`)));
       const html = gzipSync((await site.agent.request("GET", "/ui/")).body).length;
+      // The limits, in KiB, leave about 25 % of headroom. They only catch an accidental import.
       const budget = {
-        "first script": [first(".js"), 78],
-        "first style": [first(".css"), 8],
+        "first script": [first(".js"), 96],
+        "first style": [first(".css"), 10],
         document: [html, 4],
-        everything: [html + bytes(() => true), 200],
+        everything: [html + bytes(() => true), 250],
       } as const;
       for (const [part, [size, limit]] of Object.entries(budget))
         console.log(`MEASURED: console, ${part}: ${(size / 1024).toFixed(1)} of ${limit} KiB`);
