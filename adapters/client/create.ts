@@ -1,5 +1,4 @@
 /** Puts a client together. Each entry point adds what its runtimes have. */
-import type { Parsed } from "../../core/types/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import type { RegistrationOptions } from "./definition.ts";
 import { createKv, type Kv } from "./kv.ts";
@@ -8,11 +7,11 @@ import { type Registration, register } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
 import { addParticipant, closeClient, type Lifecycle } from "./shutdown.ts";
 import {
-  type ClientOptions,
   createTransport,
   type RequestOptions,
   requestRules,
   type Transport,
+  type TransportOptions,
   type WatchOptions,
   watchRules,
 } from "./transport.ts";
@@ -43,7 +42,7 @@ export interface Client {
 }
 
 export function createClientParts(
-  options: Parsed<ClientOptions>,
+  options: TransportOptions,
   onChange?: Lifecycle["onChange"],
   platform?: Lifecycle["platform"],
 ): { readonly client: Client; readonly transport: Transport; readonly tracked: Transport; readonly lifecycle: Lifecycle } {

@@ -186,7 +186,13 @@ function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): 
   if (/^[0f]/i.test(env.CONSUL_HTTP_SSL_VERIFY ?? "")) refuse("CONSUL_HTTP_SSL_VERIFY", "fetch");
 }
 
-export function createTransport(options: Parsed<ClientOptions>): Transport {
+/** Wraps each request. It may call `send` several times, and each call has its own timeout. */
+export type Interceptor = <Result>(send: () => Promise<Result>, signal: AbortSignal | undefined) => Promise<Result>;
+
+/** Only the clients inside an agent have an interceptor. */
+export type TransportOptions = Parsed<ClientOptions> & { readonly intercept?: Interceptor };
+
+export function createTransport(options: TransportOptions): Transport {
   const { token = environmentOf(options).CONSUL_HTTP_TOKEN ?? "", timeout = timeoutDefault, onError = warnOnConsole } = options;
   const addresses = agentUrlsOf(options);
   refuseUnsupportedVariables(options, addresses[0]!.startsWith("https:"));
@@ -201,7 +207,8 @@ export function createTransport(options: Parsed<ClientOptions>): Transport {
     const pathname = isProxied ? path.replace(/%2f/gi, "/") : path;
     if (/^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i.test(pathname))
       throw new ConsulError("invalid", `The path "${path}" resolves to another path at ${address}`);
-    return exchange(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
+    const sendOnce = () => exchange<never>(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
+    return options.intercept ? options.intercept(sendOnce, request.signal) : sendOnce();
   };
   const failOver: Transport["failOver"] = async (attempt) => {
     for (let at = current, left = addresses.length; ; ) {

@@ -1,4 +1,4 @@
-/** Lets plugins supply defaults while the configuration is loaded (`Plugin.configDefaults`). */
+/** Lets plugins supply defaults while the configuration is loaded (`configDefaults`). */
 
 import type { ConfigSources } from "../../core/config/load.ts";
 import type { Settings } from "../../core/config/schema/decode.ts";

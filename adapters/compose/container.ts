@@ -9,10 +9,10 @@
 // This must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early.
 import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
+import type { AgentPlugin } from "./user-plugins.ts";
 
 export class AgentContainer {
   /** The ports after all overrides. */
@@ -39,7 +39,7 @@ export class AgentContainer {
    * Returns `plugins` after all overrides. Throws `config-invalid` for the override of a plugin
    * that is neither among them nor among the `unused` ones.
    */
-  plugins(plugins: readonly AnyPlugin[], unused: readonly AnyPlugin[] = []): readonly AnyPlugin[] {
+  plugins(plugins: readonly AgentPlugin[], unused: readonly AgentPlugin[] = []): readonly AgentPlugin[] {
     const names = [...new Set([...plugins, ...unused].map(({ name }) => name))];
     const unknown = this.#overriddenNames(pluginInjectionPrefix).find((name) => !names.includes(name));
     if (unknown !== undefined)
@@ -50,13 +50,13 @@ export class AgentContainer {
   }
 
   /** Like {@link plugins}, for a list that is not complete yet. */
-  replaced(plugins: readonly AnyPlugin[]): readonly AnyPlugin[] {
+  replaced(plugins: readonly AgentPlugin[]): readonly AgentPlugin[] {
     const overridden = this.#overriddenNames(pluginInjectionPrefix);
     for (const plugin of plugins) this.#provide(tokens.plugin(plugin.name), plugin);
     // Two plugins of one name both stay, so that the agent reports them.
     return plugins.flatMap((plugin) =>
       overridden.includes(plugin.name)
-        ? ((resolve(this.#scope, tokens.plugin(plugin.name)) as AnyPlugin | undefined) ?? [])
+        ? ((resolve(this.#scope, tokens.plugin(plugin.name)) as AgentPlugin | undefined) ?? [])
         : plugin,
     );
   }

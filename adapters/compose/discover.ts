@@ -5,12 +5,13 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts";
 import { openJoinAddressSource } from "../../plugins/auto-join/source.ts";
 import type { AutoJoinProviders } from "../../plugins/cli/context.ts";
+import { adaptProvider } from "../plugin/extensions/providers.ts";
 import { createStderrLogger } from "./warnings.ts";
 
-export async function cliDiscovery(runtime: Runtime, plugins: readonly PluginEntry[]): Promise<AutoJoinProviders> {
+export async function cliDiscovery(runtime: Runtime, entries: readonly PluginEntry[]): Promise<AutoJoinProviders> {
   const logger = createStderrLogger(runtime);
-  const added =
-    plugins.length === 0 ? [] : await (await import("./command-plugins.ts")).loadAutoJoinProviders(plugins, runtime, logger);
+  const loaded = entries.length === 0 ? [] : await (await import("./loading/loading.ts")).loadForCommand(entries, runtime);
+  const added = loaded.flatMap(({ providers = [] }) => providers.map((provider) => adaptProvider(provider)));
   return {
     names: providerNames(added),
     provider: (name) => loadProvider(name, added),

@@ -4,7 +4,7 @@
  * ```ts
  * const agent = await createAgent();
  * await agent.local.registerService({ name: "web", port: 80 });
- * const services = await (await agent.fetch("/v1/catalog/services")).json();
+ * const instances = await agent.consul.service("web").healthy();
  * await agent.stop();
  * ```
  */
@@ -16,6 +16,7 @@ import { createServer } from "../../core/agent/server/server.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
+import type { PluginStatus } from "../../core/api/plugins.ts";
 import type { StoreApi } from "../../core/api/store.ts";
 import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
@@ -31,7 +32,7 @@ import type { ConfigInput } from "../../core/config/input.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
-import { type ExtensionPoint, type Plugin, repairApi } from "../../core/plugin/plugin.ts";
+import { type ExtensionPoint, type InternalPlugin, repairApi } from "../../core/plugin/plugin.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -49,15 +50,18 @@ import {
   rule,
   string,
 } from "../../core/types/rules.ts";
+import type { Client } from "../client/create.ts";
 import { type InProcessHttpServer, withInProcessFetch } from "../shared/capture-http.ts";
-import type { RootLogger } from "../shared/logger.ts";
+import { createLogger, type RootLogger } from "../shared/logger.ts";
 import { embeddedAgentRequest } from "../shared/request-for.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
-import { asPlugin } from "./loading/forms.ts";
+import { EmbeddedClients } from "./embedded-clients.ts";
+import type { LoadedModule } from "./loading/loading.ts";
 import { openAgent } from "./open-agent.ts";
 import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
+import { type AgentPlugin, isInternalPlugin, parseAgentPlugin, preparePlugins } from "./user-plugins.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -80,8 +84,11 @@ export interface CreateAgentOptions {
   readonly dataDir?: string;
   /** A code from `consul invite`. The agent joins that cluster, as a client by default. */
   readonly joinCode?: string;
-  /** Run in addition to the built-in ones. `{ name, discover }` is a provider for `retry_join`. */
-  readonly plugins?: readonly (AnyPlugin | DiscoveryProvider)[];
+  /**
+   * Plugins that run in addition to the built-in ones. Their settings go into `config.plugins`,
+   * under their names. `{ name, discover }` is a provider for `retry_join`.
+   */
+  readonly plugins?: readonly (AgentPlugin | DiscoveryProvider)[];
   /** Receives log lines in Consul's format. Without it, the agent is silent. */
   readonly log?: (line: string) => void;
   /** Replaces ports and plugins: `[override(tokens.logger, () => myLogger)]`. */
@@ -93,7 +100,7 @@ export const agentRules: Rules<CreateAgentOptions> = {
   listen: oneOf("random", "none", "configured"),
   dataDir: nonEmpty,
   joinCode: nonEmpty,
-  plugins: listOf(asPlugin),
+  plugins: listOf(parseAgentPlugin),
   log: callback,
   overrides: listOf(rule<Override>("the result of override()", (given) => given?.token && typeof given.replace === "function")),
 };
@@ -111,7 +118,19 @@ export interface AgentHandle {
    * Undefined without sockets.
    */
   readonly joinAddress: string | undefined;
-  /** Typed reads and writes of the catalog. */
+  /**
+   * The client of `proconsul/client`, connected in process, with the agent's default token. Its
+   * watches, locks and registrations end when the agent stops.
+   *
+   * @example
+   * await agent.consul.kv.put("greeting", "hello");
+   */
+  readonly consul: Client;
+  /** Returns a client like {@link consul} that acts with another ACL token. */
+  createClient(options: { readonly token: string }): Client;
+  /** The state and the last error of each plugin, as `consul plugin list` shows them. */
+  plugins(): readonly PluginStatus[];
+  /** @unstable The queries and log commands of the catalog. Prefer {@link consul}. */
   readonly store: StoreApi;
   readonly cluster: ClusterApi;
   /**
@@ -134,9 +153,9 @@ export interface AgentHandle {
   on(node: string, where?: Where): NodeHandle;
   /** Says since when each check in the catalog has had its status. */
   since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckStatusSince[]>;
-  /** The whole agent, as plugins see it. */
+  /** @unstable The whole agent, as built-in features see it. */
   readonly api: AgentApi;
-  /** Returns what the plugins have registered at an extension point. */
+  /** @unstable Returns what built-in features have registered at an extension point. */
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
   /**
    * Sends a request to the HTTP API within this process, with or without sockets. `input` is a path
@@ -166,8 +185,12 @@ export interface Preset {
   readonly network?: NetworkComponents;
   /** Run only in an agent that has sockets. */
   readonly socketPlugins?: readonly AnyPlugin[];
-  /** Adds the modules that the configuration names to the `others`. */
-  loadPlugins?(entries: AgentConfig["plugins"], runtime: Runtime, others: readonly AnyPlugin[]): Promise<readonly AnyPlugin[]>;
+  /** Imports the plugin modules that the configuration names. Absent on a runtime without files. */
+  loadModules?(
+    entries: AgentConfig["plugins"],
+    runtime: Runtime,
+    takenNames: readonly string[],
+  ): Promise<readonly LoadedModule[]>;
 }
 
 /**
@@ -189,14 +212,32 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   ]);
   const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: InProcessHttpServer };
   const listed = listedPlugins(preset, options);
-  const { config, others } = await configure(preset, options, listen, runtime, composition.replaced(listed));
+  const { config, others } = await configure(
+    preset,
+    options,
+    listen,
+    runtime,
+    composition.replaced(listed).filter(isInternalPlugin),
+  );
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
-  const plugins = composition.plugins(await withLoadedPlugins(preset, options, config, runtime, listed), preset.socketPlugins);
+
+  const { loadModules = refuseModules } = preset;
+  const hasOwnLogger = runtime.logger !== ports.logger;
+  const pluginRuntime = options.log !== undefined || hasOwnLogger ? runtime : withStderrLogger(runtime);
+  const prepared = await preparePlugins({
+    runtime: pluginRuntime,
+    plugins: listed,
+    entries: config.plugins,
+    loadModules: (entries, takenNames) => loadModules(entries, pluginRuntime, takenNames),
+    applyOverrides: (plugins) => composition.plugins(plugins, preset.socketPlugins),
+  });
+
   let fatal: AgentError | undefined;
+  const clients = new EmbeddedClients();
   const agent = await openAgent({
     runtime,
     config,
-    plugins,
+    plugins: [...prepared.plugins, clients],
     createServer,
     network: listen === "none" ? undefined : preset.network,
     onEnd: (code) => {
@@ -206,9 +247,17 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     },
   });
   await agent.start();
-  await settle(agent, others, runtime.clock).catch(async (error: unknown) => {
+  try {
+    await settle(agent, others, runtime.clock);
+    // A plugin's `start` may need the other servers, which the program has yet to create.
+    await prepared.waitForStart(others === "expected" ? "required" : "all");
+  } catch (error) {
     await agent.stop().catch(() => undefined); // the first error says more
     throw error;
+  }
+  void prepared.fatalError.then((error) => {
+    fatal = error;
+    return agent.stop();
   });
 
   const [httpAddress] = listen === "none" ? [] : agent.addresses("http");
@@ -227,6 +276,9 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     url: base,
     dns: dns !== undefined && "host" in dns ? dns : undefined,
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
+    consul: clients.create({ token: "" }),
+    createClient: (clientOptions) => clients.create(clientOptions),
+    plugins: () => agent.plugins(),
     store: agent.store,
     cluster: agent.cluster,
     changes: (selection) => agent.changes(parseOptions(changesRules, selection, "changes")),
@@ -237,7 +289,10 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     on: (node, where) => createNodeRepairHandle(agent.extensions(repairApi)[0], node, where),
     since: (of) => sinceOf(agent.store, of),
     fetch: async (input, init) => runtime.httpServer.fetch(embeddedAgentRequest(input, base, init)),
-    ready: () => readyWithOthers(agent, runtime.clock),
+    async ready() {
+      await readyWithOthers(agent, runtime.clock);
+      await prepared.waitForStart("all");
+    },
     stop,
     [Symbol.asyncDispose]: stop,
   };
@@ -255,31 +310,23 @@ function localOf({ local }: AgentApi): AgentHandle["local"] {
 }
 
 /** Ours, then those of the options. */
-function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AnyPlugin[] {
+function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AgentPlugin[] {
   return [
     ...preset.plugins,
     ...(options.listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoClustersWarning(options.log !== undefined)]),
-    ...(options.plugins ?? []).map(asPlugin),
+    ...(options.plugins ?? []).map(parseAgentPlugin),
   ];
 }
 
-/** Adds the modules that the configuration names to the `others`. */
-async function withLoadedPlugins(
-  preset: Preset,
-  options: CreateAgentOptions,
-  config: AgentConfig,
-  runtime: Runtime,
-  others: readonly AnyPlugin[],
-): Promise<readonly AnyPlugin[]> {
-  if (config.plugins.length === 0) return others;
-  if (preset.loadPlugins === undefined) {
-    const message = 'Cannot load plugins from files here. Import them, and pass them in the option "plugins"';
-    throw new AgentError("config-invalid", { message });
-  }
-  // Without a log, a plugin that is left out would go unnoticed.
-  const logSink = (line: string) => runtime.host?.stderr(`${line}\n`);
-  const { logger } = options.log === undefined ? preset.createRuntime({ logSink, logLevel: "error" }) : runtime;
-  return preset.loadPlugins(config.plugins, { ...runtime, logger }, others);
+/** Without a log, the errors of plugins go to standard error, so that they do not go unnoticed. */
+function withStderrLogger(runtime: Runtime & { readonly host: Host }): Runtime {
+  const sink = (line: string) => runtime.host.stderr(`${line}\n`);
+  return { ...runtime, logger: createLogger({ clock: runtime.clock, sink, level: "error", json: false }) };
+}
+
+async function refuseModules([entry]: AgentConfig["plugins"]): Promise<never> {
+  const message = `Cannot load plugins from files here. Import "${entry?.module}", and pass it in the option "plugins"`;
+  throw new AgentError("config-invalid", { message });
 }
 
 const changesRules: Rules<ChangesOptions> = {
@@ -389,8 +436,9 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
  *
  * The warning goes to standard error if there is no log, because the mistake has no other sign.
  */
-function twoClustersWarning(hasLog: boolean): Plugin {
+function twoClustersWarning(hasLog: boolean): InternalPlugin {
   return {
+    kind: "internal",
     name: "two-clusters",
     setup({ agent, hooks, logger, runtime }) {
       hooks.onNotify("memberJoined", (member) => {

@@ -47,7 +47,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     compression: runtime.compression,
     processes: runtime.processes,
     builtInPlugins: async () => (await import("./presets.ts")).fullPlugins,
-    checkPlugins: async (entries) => void (await (await import("./command-plugins.ts")).loadAndValidatePlugins(entries, runtime)),
+    checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
       const [{ runAgent }, { fullPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);

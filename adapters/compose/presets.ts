@@ -45,6 +45,6 @@ export const embeddedPreset: Omit<Preset, "createRuntime"> = {
   network,
   plugins: fullPlugins.filter((plugin) => !needsSockets(plugin)),
   socketPlugins: fullPlugins.filter(needsSockets),
-  loadPlugins: async (entries, runtime, others) =>
-    (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, others, ownsProcess: false }),
+  loadModules: async (entries, runtime, takenNames) =>
+    (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, takenNames, ownsProcess: false }),
 };

@@ -37,6 +37,7 @@ import { banner } from "./banner.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
+import type { PreparedPlugins } from "./user-plugins.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -87,10 +88,8 @@ async function run(options: RunAgentOptions): Promise<number> {
   logger.setLevel(config.logLevel);
   logger.setJson(config.logJson);
   const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
-  const loading = config.plugins.length === 0 ? undefined : await import("./loading/loading.ts");
   const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
-  const others = options.plugins;
-  const plugins = (await loading?.loadForAgent(config.plugins, { runtime, others, ownsProcess: true })) ?? others;
+  const prepared = config.plugins.length === 0 ? undefined : await loadPlugins(options, config);
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
   host.stdout("==> Starting Consul agent...\n");
   const exit = async (code: number): Promise<number> => {
@@ -106,13 +105,17 @@ async function run(options: RunAgentOptions): Promise<number> {
   states.feedWatchdog(runtime.clock);
   const signals = followSignals(runtime, states, () => running);
   try {
-    running = await start({ ...options, plugins }, { sources, config, createServer, files, states, onEnd: signals.end });
+    running = await start(options, { prepared, sources, config, createServer, files, states, onEnd: signals.end });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
     return exit(1);
   }
   const agent = running;
+  void prepared?.fatalError.then((error) => {
+    log.log("error", error.message);
+    signals.end(1);
+  });
   const outcome = await signals.ended;
   states.stopping();
   const left = await leave(agent, outcome, options);
@@ -124,6 +127,18 @@ async function run(options: RunAgentOptions): Promise<number> {
   if (code !== undefined) return code;
   host.endBy(outcome.kind === "signal" ? outcome.signal : "SIGTERM");
   return new Promise<never>(() => {});
+}
+
+/** An agent without plugins of the user does not load this code. */
+async function loadPlugins({ runtime, plugins }: RunAgentOptions, config: AgentConfig): Promise<PreparedPlugins> {
+  const { preparePlugins } = await import("./user-plugins.ts");
+  const { loadForAgent } = await import("./loading/loading.ts");
+  return preparePlugins({
+    runtime,
+    plugins,
+    entries: config.plugins,
+    loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames, ownsProcess: true }),
+  });
 }
 
 /**
@@ -153,6 +168,7 @@ function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotif
 }
 
 interface Start {
+  readonly prepared: PreparedPlugins | undefined;
   readonly sources: ConfigSources;
   readonly config: AgentConfig;
   readonly createServer: AgentDependencies["createServer"];
@@ -162,12 +178,12 @@ interface Start {
 }
 
 async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promise<Agent> {
-  const { sources, config, createServer, files, states, onEnd } = parts;
+  const { prepared, sources, config, createServer, files, states, onEnd } = parts;
   const { host, logger } = runtime;
   const agent = await openAgent({
     runtime,
     config,
-    plugins,
+    plugins: prepared?.plugins ?? plugins,
     createServer,
     network,
     readConfig: () => loadConfig(sources, host),
@@ -182,6 +198,10 @@ async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promi
   host.stdout(banner(config, agent.nodeId));
   logger.openGate();
   await agent.start();
+  await prepared?.waitForStart("required").catch(async (error: unknown) => {
+    await agent.stop();
+    throw error;
+  });
   if (config.pidFile !== "")
     await writePidFile(host, config.pidFile).catch((error: unknown) => {
       const message = `Could not open pid file: ${messageOf(error)}`;

@@ -1,6 +1,7 @@
 /** The tokens of an agent's ports and plugins in the container, and how to replace one. */
-import type { AnyPlugin } from "../../core/plugin/host.ts";
+
 import type { Capability, Runtime } from "../../core/ports/mod.ts";
+import type { AgentPlugin } from "./user-plugins.ts";
 
 /** A string that carries the type of its value. */
 export type Token<Value> = string & { readonly type?: Value };
@@ -18,7 +19,7 @@ export const tokens: {
   /** Any port of `Runtime`. */
   port<Name extends Capability>(name: Name): Token<Runtime[Name]>;
   /** A plugin by its name, such as "ui". `undefined` leaves it out. */
-  plugin(name: string): Token<AnyPlugin | undefined>;
+  plugin(name: string): Token<AgentPlugin | undefined>;
 } = {
   clock: port("clock"),
   logger: port("logger"),

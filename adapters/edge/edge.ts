@@ -11,7 +11,6 @@
  */
 import { parseOptions } from "../../core/config/arguments.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type Duration, duration, listOf, type Rules } from "../../core/types/rules.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
@@ -19,8 +18,8 @@ import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
-import { asPlugin } from "../compose/loading/forms.ts";
 import { override, tokens } from "../compose/tokens.ts";
+import { type AgentPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
@@ -34,12 +33,12 @@ export type { ConsulVariables } from "./settings.ts";
 
 /** A subclass passes these to `super`. */
 export interface ConsulOptions {
-  readonly plugins?: readonly AnyPlugin[];
+  readonly plugins?: readonly AgentPlugin[];
   /** The time without a request after which the agent stops. Default: 30 s. */
   readonly idleTime?: Duration;
 }
 
-const consulRules: Rules<ConsulOptions> = { plugins: listOf(asPlugin), idleTime: duration };
+const consulRules: Rules<ConsulOptions> = { plugins: listOf(parseAgentPlugin), idleTime: duration };
 const rendezvousPath = "/rendezvous";
 
 /** The agent decodes a path before it resolves "..", so no spelling of that may pass. */

@@ -14,6 +14,8 @@ import { withoutCompression } from "./uncompressed.ts";
 
 export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
+export type { Logger } from "../../core/ports/telemetry.ts";
+export { AgentError, type ErrorCode } from "../../core/types/errors.ts";
 export type { AgentHandle } from "../compose/embed.ts";
 export type { NodeHandle } from "../compose/repair.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";

@@ -15,7 +15,7 @@
  *   local/, checks/       the services and checks of this agent, and running the checks
  *   acl/                  ACL enforcement
  *   cache/, events/       the agent cache, and user events
- *   extension.ts          `proconsul/server`, for plugins that extend a server
+ *   extension.ts          for plugins that extend a server
  *   internal.ts           the internals that built-in features use
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
@@ -32,6 +32,7 @@ import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { AutoJoinResult, AutoJoinSource } from "../api/discovery.ts";
 import type { EventsApi } from "../api/events.ts";
 import type { LocalApi } from "../api/local.ts";
+import type { PluginStatus } from "../api/plugins.ts";
 import type { Change } from "../catalog/model/changes.ts";
 import { type AgentConfig, effectiveNodeMeta, type ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
@@ -232,6 +233,17 @@ export class Agent implements AgentApi {
     return this.#plugins.extensions(point);
   }
 
+  plugins(): readonly PluginStatus[] {
+    return this.#plugins.statuses();
+  }
+
+  /** Lets the plugins register their extensions. `start` does this, too. */
+  async setUpPlugins(): Promise<void> {
+    await this.#plugins.setUp();
+    if (this.extensions(memberCallHandlers).length > 1)
+      throw new AgentError("config-invalid", { message: "Two plugins extend memberCallHandlers. Leave one of them out" });
+  }
+
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
     try {
@@ -242,9 +254,7 @@ export class Agent implements AgentApi {
       await this.tls.start();
       // Comes before anybody can ask. Others would believe an agent that denies the services it
       // has.
-      this.#plugins.setUp();
-      if (this.extensions(memberCallHandlers).length > 1)
-        throw new AgentError("config-invalid", { message: "Two plugins extend memberCallHandlers. Leave one of them out" });
+      await this.setUpPlugins();
       this.#configureMetrics(this.#plugins.extensions(metricSinks));
       await this.#central?.load();
       await this.#registrations.loadAll();
@@ -362,6 +372,7 @@ export class Agent implements AgentApi {
     this.#left = true;
     this.#readiness.stop();
     this.#joins.stop();
+    await this.#plugins.drain();
     // The leader now takes this node out of the catalog. Anti-entropy would put it back.
     this.#antiEntropy.stop();
     this.#coordinateSender.stop();
@@ -415,6 +426,7 @@ export class Agent implements AgentApi {
   async #stop(): Promise<void> {
     this.#logger.log("info", "Requesting shutdown");
     this.#readiness.stop();
+    await this.#plugins.drain();
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
     this.tls.stop();

@@ -1,6 +1,6 @@
 /**
- * `proconsul/server`: for plugins that add RPC methods, leader routines or targets for snapshots
- * (docs/guides/plugins.md).
+ * For built-in features that add RPC methods, leader routines or targets for snapshots. It is a
+ * part of `proconsul/unstable`.
  */
 
 // The server in which a plugin runs.

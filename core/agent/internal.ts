@@ -3,7 +3,7 @@
  * repair. The package does not export this module, so any commit may change it.
  */
 
-// The extension points of servers, and what `PluginContext` offers for them.
+// The extension points of servers, and what `InternalContext` offers for them.
 
 export { type ConfigDefaultsContext, queryExecutors } from "../plugin/plugin.ts";
 export type * from "../plugin/rpc.ts";
@@ -65,7 +65,7 @@ export {
 export { batchesOf, type EventWriter } from "./server/subscriptions/subscriber.ts";
 export { Subscriptions } from "./server/subscriptions/subscriptions.ts";
 
-// The configuration, also before it is checked (for `Plugin.configDefaults`).
+// The configuration, also before it is checked (for `InternalPlugin.configDefaults`).
 
 export { type AclConfig, datacenterStoresTokens, defaultIntentionAction, isPrimaryDatacenter } from "../config/acl.ts";
 export type { Setting, Settings } from "../config/schema/decode.ts";
@@ -207,7 +207,7 @@ export {
 export * from "../acl/join-code-exchange.ts";
 export * from "../catalog/model/join-code-records.ts";
 
-// Types and utilities of the lower layers that `proconsul/plugin` does not have.
+// Types and utilities of the lower layers that core/plugin/mod.ts does not have.
 
 export type { Caller } from "../acl/acl.ts";
 export type { Authorizer } from "../acl/authorizer.ts";

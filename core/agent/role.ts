@@ -13,7 +13,7 @@ import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { StoreApi } from "../api/store.ts";
 import type { AgentConfig } from "../config/config.ts";
-import type { PluginContext } from "../plugin/plugin.ts";
+import type { InternalContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
@@ -86,7 +86,7 @@ export interface RoleOptions {
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;
-  readonly extensions: PluginContext<unknown>["extensions"];
+  readonly extensions: InternalContext<unknown>["extensions"];
   /** Called when a member of the LAN pool joins, leaves, fails or changes. */
   readonly onMember: (member: Member) => void;
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */

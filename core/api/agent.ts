@@ -28,6 +28,7 @@ import type { AutoJoinResult } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
+import type { PluginStatus } from "./plugins.ts";
 import type { StoreApi } from "./store.ts";
 
 /**
@@ -89,6 +90,8 @@ export interface AgentApi {
   notReadyReason(): Promise<string | undefined>;
   /** The latest answer of each provider that the configuration names. */
   discovered(): readonly AutoJoinResult[];
+  /** The state of each plugin, in the order in which they start. */
+  plugins(): readonly PluginStatus[];
   /** The groups that `consul info` prints, which are also the Stats of /v1/agent/self. */
   stats(): Readonly<Record<string, StringMap>>;
 }

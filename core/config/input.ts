@@ -1,14 +1,13 @@
 /** The type of a configuration that a program gives. It is derived from the table of keys. */
+
 import type { CheckDefinitionInput, ServiceDefinitionInput } from "./definitions-from-code.ts";
+import type { PluginSettings } from "./plugins.ts";
 import type { TypeByKey } from "./schema/keys.ts";
 
-/**
- * The keys of a configuration file. To add the section of your own plugin, write
- * `declare module "proconsul" { interface ConfigInput { racks?: object } }`.
- */
+/** The keys of a configuration file. */
 export interface ConfigInput extends ConfigSection<""> {
-  /** Modules to load, each with its own section. */
-  readonly plugins?: Readonly<Record<string, object>> | readonly string[];
+  /** The settings of plugins, by the name of a plugin object or by the module to load. */
+  readonly plugins?: Readonly<Record<string, PluginSettings>> | readonly string[];
   // These three belong to our optional plugins, which core cannot import.
   readonly follow?: SectionKeys<"address" | "token", string> & SectionKeys<"kv_prefixes" | "services", readonly string[]>;
   readonly kubernetes_sync?: { readonly enabled: boolean } & SectionKeys<"kubeconfig" | "node_name", string> &

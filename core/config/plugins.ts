@@ -3,17 +3,33 @@ import type { HclObject, HclValue } from "../hcl/hcl.ts";
 import { AgentError } from "../types/errors.ts";
 import { isObject } from "../types/json.ts";
 
-export interface PluginEntry {
-  /** A path or the name of a package, as it was written. */
+/** The block of one plugin below the key `plugins`. */
+export interface PluginSettings {
+  /** The ACL token of the plugin's client. Default: the agent's default token. */
+  readonly token?: string;
+  /** Whether the agent exits if the plugin fails to load or to start. */
+  readonly required?: boolean;
+  /** The plugin's own settings. */
+  readonly config?: Readonly<Record<string, unknown>>;
+}
+
+export interface PluginEntry extends PluginSettings {
+  /** A path, the name of a package or the name of a plugin object, as it was written. */
   readonly module: string;
   /** The configuration file that names the module. Without one, the working directory counts. */
   readonly namedIn?: string;
-  readonly section: Readonly<Record<string, unknown>>;
 }
 
 /** The entry for `-plugin MODULE`. */
 export function pluginOfFlag(module: string): PluginEntry {
-  return { module, section: {} };
+  return { module };
+}
+
+/** Merges the blocks of a plugin that is named several times. The later key wins. */
+export function mergePluginSettings(blocks: readonly PluginSettings[]): PluginSettings {
+  let merged: PluginSettings = {};
+  for (const block of blocks) merged = { ...merged, ...block, config: { ...merged.config, ...block.config } };
+  return merged;
 }
 
 /**
@@ -27,10 +43,25 @@ export function readPlugins(value: HclValue, hasBlocks: boolean): readonly Plugi
     return Object.entries(item).flatMap(([module, sections]) =>
       [sections].flat().map((section) => {
         if (!isObject(section)) throw refuse(module);
-        return { module, section: hasBlocks ? asInJson(section) : section };
+        return { module, ...readSettings(module, hasBlocks ? asInJson(section) : section) };
       }),
     );
   });
+}
+
+function readSettings(module: string, block: HclObject): PluginSettings {
+  const invalid = (problem: string) => new AgentError("config-invalid", { message: `plugin "${module}": ${problem}` });
+  const { token, required, config, ...others } = block;
+
+  const [unknownKey] = Object.keys(others);
+  if (unknownKey !== undefined) {
+    const remedy = `Put the plugin's own settings into config { ${unknownKey} = … }`;
+    throw invalid(`its block has "${unknownKey}", but takes only token, required and config. ${remedy}`);
+  }
+  if (token !== undefined && typeof token !== "string") throw invalid("token must be a string");
+  if (required !== undefined && typeof required !== "boolean") throw invalid("required must be true or false");
+  if (config !== undefined && !isObject(config)) throw invalid("config must be a single block");
+  return block;
 }
 
 /** A single block becomes an object. Repeated blocks and lists of values stay lists. */

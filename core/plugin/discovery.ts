@@ -2,10 +2,11 @@
 import type { AgentApi } from "../api/agent.ts";
 import type { Logger, Runtime } from "../ports/mod.ts";
 import { AgentError } from "../types/errors.ts";
+import type { PluginLogger } from "./logger.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
-export interface DiscoveryProvider {
+export interface DiscoveryProvider<Context = DiscoveryContext> {
   readonly name: string;
   /** For `consul discover NAME`. The first line says what the provider finds. */
   readonly help?: string;
@@ -16,17 +17,13 @@ export interface DiscoveryProvider {
    * again for each retry. An error and an empty list are failures. `signal` is aborted after 30 s,
    * and when the agent stops.
    */
-  discover(
-    options: DiscoveryOptions,
-    signal: AbortSignal,
-    context: DiscoveryContext,
-  ): readonly string[] | Promise<readonly string[]>;
+  discover(options: DiscoveryOptions, signal: AbortSignal, context: Context): readonly string[] | Promise<readonly string[]>;
   /**
    * Called in an agent before the first `discover`. Calls `changed` whenever `discover` may have a
    * new result, until `signal` is aborted. It may also announce this agent to others. If it throws
    * or rejects, its signal is aborted, and it is called again later.
    */
-  watch?(options: DiscoveryOptions, changed: () => void, signal: AbortSignal, context: DiscoveryContext): void | Promise<void>;
+  watch?(options: DiscoveryOptions, changed: () => void, signal: AbortSignal, context: Context): void | Promise<void>;
 }
 
 /** Declares one `key=value` of a provider's entries. A wrong entry fails with `config-invalid`. */
@@ -50,6 +47,24 @@ export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
  * of a WeakMap.
  */
 export interface DiscoveryContext {
+  readonly logger: PluginLogger;
+  /** "wan" for an entry of `retry_join_wan`. */
+  readonly pool: "lan" | "wan";
+  /**
+   * The "ip:port" at which others can join this agent in that pool, for a provider that announces
+   * it. Undefined in `consul discover` and `consul join`.
+   */
+  readonly gossipAddress: string | undefined;
+}
+
+/** A provider as the plugin "auto-join" calls it. */
+export interface InternalDiscoveryProvider extends DiscoveryProvider<InternalDiscoveryContext> {
+  /** Receives the message of each failure, without secrets. */
+  onError?(message: string): void;
+}
+
+/** The environment of a built-in provider. All calls for one entry get the same object. */
+export interface InternalDiscoveryContext {
   readonly runtime: Runtime;
   readonly logger: Logger;
   readonly pool: "lan" | "wan";
@@ -58,7 +73,7 @@ export interface DiscoveryContext {
 }
 
 /** Adds a provider for auto-join. It replaces a built-in one of the same name. */
-export const discoveryProviders: ExtensionPoint<DiscoveryProvider> = {
+export const discoveryProviders: ExtensionPoint<InternalDiscoveryProvider> = {
   name: "discovery",
   check({ name, discover }) {
     if (typeof name !== "string" || name === "" || typeof discover !== "function")

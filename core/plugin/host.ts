@@ -2,22 +2,23 @@
  * Runs plugins: checks their requirements, puts them in order, sets them all up, starts them in
  * that order and stops them in reverse.
  *
- *   new PluginHost(options) ──► setUp() ──► start() ──► running ──► stop()
+ *   new PluginHost(options) ──► setUp() ──► start() ──► drain() ──► stop()
  *                                              └─ if a plugin fails to start, those already started are stopped and start() rejects
  */
 
 import type { AgentApi } from "../api/agent.ts";
+import type { PluginStatus } from "../api/plugins.ts";
 import type { ListenAddress } from "../config/config.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../ports/mod.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Hooks } from "./hooks.ts";
-import type { ExtensionPoint, Lifecycle, Plugin, PluginContext } from "./plugin.ts";
+import type { ExtensionPoint, InternalContext, InternalPlugin, Lifecycle } from "./plugin.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: a list of plugins holds plugins of every configuration type
-export type AnyPlugin = Plugin<any>;
+export type AnyPlugin = InternalPlugin<any>;
 
-export interface PluginHostOptions extends Pick<PluginContext<unknown>, "rpc" | "server" | "client"> {
+export interface PluginHostOptions extends Pick<InternalContext<unknown>, "rpc" | "server" | "client"> {
   readonly plugins: readonly AnyPlugin[];
   readonly runtime: Runtime;
   readonly agent: AgentApi;
@@ -32,7 +33,7 @@ export class PluginHost {
   readonly #ordered: readonly AnyPlugin[];
   readonly #extensions = new Map<string, unknown[]>();
   readonly #addresses = new Map<string, ListenAddress[]>();
-  #lifecycles: readonly { readonly name: string; readonly lifecycle: Lifecycle | undefined }[] | undefined;
+  readonly #lifecycles: { readonly name: string; readonly lifecycle: Lifecycle | undefined }[] = [];
   readonly #started: { readonly name: string; readonly lifecycle: Lifecycle }[] = [];
 
   /**
@@ -58,14 +59,20 @@ export class PluginHost {
   }
 
   /** Sets all plugins up, so that their hooks and extensions are in place. Nothing runs yet. */
-  setUp(): void {
-    this.#lifecycles ??= this.#ordered.map((plugin) => ({ name: plugin.name, lifecycle: this.#setUp(plugin) }));
+  async setUp(): Promise<void> {
+    for (const plugin of this.#ordered.slice(this.#lifecycles.length))
+      this.#lifecycles.push({ name: plugin.name, lifecycle: await this.#setUp(plugin) });
+  }
+
+  statuses(): readonly PluginStatus[] {
+    const builtIn = { source: "built-in", state: "running", isRequired: true, errorCount: 0, lastError: undefined } as const;
+    return this.#ordered.map((plugin) => plugin.status?.() ?? { name: plugin.name, ...builtIn });
   }
 
   /** Starts all plugins, after setting them up if that was not done yet. */
   async start(): Promise<void> {
-    this.setUp();
-    for (const { name, lifecycle } of this.#lifecycles ?? []) {
+    await this.setUp();
+    for (const { name, lifecycle } of this.#lifecycles) {
       if (lifecycle === undefined) continue;
       try {
         await lifecycle.start?.();
@@ -75,6 +82,11 @@ export class PluginHost {
       }
       this.#started.push({ name, lifecycle });
     }
+  }
+
+  /** Lets all plugins end the work that needs the cluster. They do so at the same time. */
+  async drain(): Promise<void> {
+    await Promise.all(this.#lifecycles.map(({ lifecycle }) => lifecycle?.drain?.()));
   }
 
   /**
@@ -91,10 +103,10 @@ export class PluginHost {
     }
   }
 
-  #setUp(plugin: AnyPlugin): Lifecycle | undefined {
+  async #setUp(plugin: AnyPlugin): Promise<Lifecycle | undefined> {
     const { runtime, agent, hooks, logger, sections, rpc, server, client } = this.#options;
     const config = plugin.config?.schema.parse(sections[plugin.config.key ?? plugin.name]);
-    const lifecycle = plugin.setup({
+    const lifecycle = await plugin.setup({
       config,
       runtime,
       logger: logger.child(plugin.name),

@@ -1,9 +1,8 @@
 /**
- * `proconsul/plugin`: everything that the author of a plugin needs.
+ * The names of the core that built-in features import. It is a part of `proconsul/unstable`.
  *
- * A plugin is an object of type {@link Plugin}. Its `setup` receives the agent ({@link AgentApi})
- * and the ports of the runtime ({@link Runtime}). There it adds to other plugins, for example a
- * route to `httpRoutes` of `proconsul/http`. examples/plugins has plugins to start from.
+ * A built-in feature is an {@link InternalPlugin}. Its `setup` receives the agent
+ * ({@link AgentApi}) and the ports of the runtime ({@link Runtime}).
  */
 
 // Plugins, their extension points and hooks.
@@ -13,21 +12,21 @@ export { type KubernetesClient, type KubernetesCollection, kubernetesClients } f
 export {
   awsCredentialSources,
   type ExtensionPoint,
+  type InternalContext,
+  type InternalPlugin,
   type Lifecycle,
   metricSinks,
-  type Plugin,
-  type PluginContext,
 } from "./plugin.ts";
 
 // Providers for auto-join.
 
 export { infrastructureNamePattern, parseRendezvousUrl } from "../config/atlas-names.ts";
 export {
-  type DiscoveryContext,
   type DiscoveryKey,
   type DiscoveryOptions,
-  type DiscoveryProvider,
   discoveryProviders,
+  type InternalDiscoveryContext,
+  type InternalDiscoveryProvider,
 } from "./discovery.ts";
 
 // The agent and its catalog.

@@ -1,8 +1,9 @@
 /**
- * A plugin registers what it offers and, if it runs in the background, how to start and stop it.
- * Our HTTP and DNS interfaces are plugins that use exactly this interface.
+ * The internal interface for plugins, which the built-in features use. A plugin registers what it
+ * offers and, if it runs in the background, how to start and stop it. Users write their plugins for
+ * the stable interface, which adapters/plugin builds on top of this one.
  *
- *   check `needs` and `after` → parse each section and `setup` each plugin → `start` in order → ready → `stop` in reverse
+ *   check `needs` and `after` → parse each section and `setup` each plugin → `start` in order → `drain` → `stop` in reverse
  *
  *   host.ts        runs the plugins
  *   hooks.ts       events that plugins can follow or change
@@ -10,11 +11,12 @@
  *   server.ts      the extension points of servers
  *   discovery.ts   the interface of providers for auto-join
  *   kubernetes.ts  the interface of the client of Kubernetes
- *   mod.ts         `proconsul/plugin`
+ *   mod.ts         the names that built-in features import; a part of `proconsul/unstable`
  */
 
 import type { AgentApi } from "../api/agent.ts";
 import type { AutoJoinSourceFactory } from "../api/discovery.ts";
+import type { PluginStatus } from "../api/plugins.ts";
 import type { QueryExecutor } from "../api/prepared-queries.ts";
 import type { RepairApi } from "../api/repair.ts";
 import type { ConfigSources } from "../config/load.ts";
@@ -34,32 +36,29 @@ interface Schema<Value> {
   parse(section: unknown): Value;
 }
 
-/**
- * An extension of the agent: the default export of a module, or an item of `plugins` in
- * `createAgent`. `Config` is the type that its schema returns.
- */
-export interface Plugin<Config = undefined> {
+/** A plugin as the agent runs it. `Config` is the type that its schema returns. */
+export interface InternalPlugin<Config = undefined> {
+  /** Tells it apart from a plugin of the stable interface, which has another context. */
+  readonly kind: "internal";
   readonly name: string;
   /** Ports that the plugin cannot work without. They are checked before anything starts. */
   readonly needs?: readonly Capability[];
   /** Plugins that must be set up and started first. */
   readonly after?: readonly string[];
-  /**
-   * Reads the plugin's section. For a loaded module, that is its block in `plugins`. For an object
-   * given to `createAgent`, it is the top-level `key`, by default the plugin's name.
-   */
+  /** Reads the top-level `key` of the configuration, by default the plugin's name. */
   readonly config?: { readonly key?: string; readonly schema: Schema<Config> };
   /**
    * Returns defaults for the agent's configuration. It is called once, before the agent exists, and
-   * may do I/O. A rejection ends the start. A module that the configuration names is loaded too
-   * late for this.
+   * may do I/O. A rejection ends the start.
    */
   configDefaults?(context: ConfigDefaultsContext): Promise<Settings>;
   /**
    * Registers what the plugin offers and does no I/O. Returns a {@link Lifecycle} if there is
    * something to start or stop.
    */
-  setup(context: PluginContext<Config>): Lifecycle | void;
+  setup(context: InternalContext<Config>): Lifecycle | void | Promise<Lifecycle>;
+  /** Only a user's plugin has a state of its own. If a built-in one fails, so does the agent. */
+  status?(): PluginStatus;
 }
 
 export interface ConfigDefaultsContext {
@@ -72,10 +71,15 @@ export interface ConfigDefaultsContext {
   readonly print: (sentence: string) => void;
 }
 
-/** The background work of a plugin. `Plugin.setup` returns it. */
+/** The background work of a plugin. `InternalPlugin.setup` returns it. */
 export interface Lifecycle {
   /** Called in order, after all plugins are set up. */
   start?(): Promise<void>;
+  /**
+   * Ends the work that needs the cluster, such as holding a lock. It is called before the agent
+   * leaves and again before it stops. It must limit its own time, and must not reject.
+   */
+  drain?(): Promise<void>;
   /**
    * Called in reverse order. Stops accepting work and finishes current work within `deadline`
    * milliseconds.
@@ -83,8 +87,8 @@ export interface Lifecycle {
   stop?(deadline: Millis): Promise<void>;
 }
 
-/** The argument of `Plugin.setup`. It stays valid until the plugin has stopped. */
-export interface PluginContext<Config> {
+/** The argument of `InternalPlugin.setup`. It stays valid until the plugin has stopped. */
+export interface InternalContext<Config> {
   /** The plugin's own section, parsed by its schema. */
   readonly config: Config;
   readonly runtime: Runtime;

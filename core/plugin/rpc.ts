@@ -23,7 +23,7 @@ interface RpcCaller {
 }
 
 /**
- * `PluginContext.rpc`, usable from `start` on. A client agent calls one of its servers. A server
+ * `InternalContext.rpc`, usable from `start` on. A client agent calls one of its servers. A server
  * answers calls for its own datacenter itself. A local token is never sent to another datacenter.
  */
 export interface Rpc extends RpcCaller {
@@ -48,7 +48,7 @@ export interface CatalogReader {
   evaluateLong(query: Query): { items(): Iterable<unknown>; release(): void } | undefined;
 }
 
-/** `PluginContext.server`. Nothing here checks ACLs: the plugin must do that for its callers. */
+/** `InternalContext.server`. Nothing here checks ACLs: the plugin must do that for its callers. */
 export interface ServerContext {
   /** This server's copy of the state. It may be stale; see `store.fresh`. */
   readonly catalogReader: CatalogReader;
@@ -104,7 +104,7 @@ export interface ServerContext {
   callServer<Reply>(id: NodeId, call: Call<Reply>, timeout: Millis, token?: string): Promise<Reply>;
 }
 
-/** `PluginContext.client`: for a plugin that gets a client's credentials from its servers. */
+/** `InternalContext.client`: for a plugin that gets a client's credentials from its servers. */
 export interface ClientContext {
   readonly tls: Pick<AgentTls, "adopt" | "trustAlso">;
   /** The server ports of the servers that gossip considers alive. */

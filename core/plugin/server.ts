@@ -1,11 +1,10 @@
-/** The extension points of servers and of RPC. `proconsul/server` exports the public ones. */
+/** The extension points of servers and of RPC. */
 import type { WriteOptions } from "../api/store.ts";
 import type { Query } from "../catalog/model/queries.ts";
 import type { RpcPermissions } from "../endpoints/dispatch/needs.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
 import type { Bytes } from "../types/bytes.ts";
-import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
@@ -114,22 +113,22 @@ export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: 
 
 /**
  * A place for scheduled snapshots. Names have no slashes. A rejection's message is logged and shown
- * to operators, so it must have no secret. `cancel` is aborted when the server stops leading,
- * and after 30 minutes. `abortWith` passes that on to an AbortController.
+ * to operators, so it must have no secret. `signal` is aborted when the server stops leading,
+ * and after 30 minutes.
  */
 export interface SnapshotTarget {
   /** The names that begin with `prefix`, in any order. */
-  list(prefix: string, cancel: Cancel): Promise<readonly string[]>;
+  list(prefix: string, signal: AbortSignal): Promise<readonly string[]>;
   /**
    * Creates or replaces a file, wholly or not at all: if `content` throws, nothing may be stored.
    * Resolves when it is durable. `content` is as large as the state, so it must not be collected.
    * It can be read once, and throws if no piece is taken for a minute.
    */
-  write(name: string, content: AsyncIterable<Bytes>, cancel: Cancel): Promise<void>;
+  write(name: string, content: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
   /** Yields what is stored, and not a copy from a cache: the schedule verifies this. */
-  read(name: string, cancel: Cancel): AsyncIterable<Bytes>;
-  /** Rejects with the code `rejected` while the target retains the file. That is no failure. */
-  remove(name: string, cancel: Cancel): Promise<void>;
+  read(name: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Deletes a file. If the target must retain it, reject with an error of `code` "rejected". */
+  remove(name: string, signal: AbortSignal): Promise<void>;
 }
 
 /** Opens the {@link SnapshotTarget}s of one URL scheme. */

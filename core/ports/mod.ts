@@ -73,5 +73,5 @@ export interface Runtime {
   readonly alarms?: Alarms;
 }
 
-/** The name of a port of {@link Runtime}, such as "httpClient". `Plugin.needs` lists them. */
+/** The name of a port of {@link Runtime}, such as "httpClient". Plugins list them in `needs`. */
 export type Capability = Exclude<keyof Runtime, "name">;

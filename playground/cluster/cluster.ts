@@ -12,7 +12,7 @@ import { featurePlugins } from "../../adapters/compose/features.ts";
 import { createRuntime } from "../../adapters/web/runtime.ts";
 import { network } from "../../core/agent/network.ts";
 import type { Hooks } from "../../core/plugin/hooks.ts";
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -50,7 +50,8 @@ interface Parts {
 export async function startCluster(clock: Clock): Promise<Cluster> {
   const dns = dnsInPage(clock);
   const hooks = new Map<string, Hooks>();
-  const observer: Plugin = {
+  const observer: InternalPlugin = {
+    kind: "internal",
     name: "playground",
     setup: (context) => void hooks.set(context.agent.config.nodeName, context.hooks),
   };

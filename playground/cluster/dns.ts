@@ -1,5 +1,5 @@
 /** The real DNS plugin, on sockets that exist only in the page. */
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { Address, Clock, Datagrams, Packet, Streams } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -10,7 +10,7 @@ const responseTimeMax = 5_000;
 
 export interface DnsInPage {
   /** The same plugin serves all agents. */
-  readonly plugin: Plugin;
+  readonly plugin: InternalPlugin;
   /** Rejects if the agent of this node does not answer. */
   query(node: string, packet: Bytes): Promise<Bytes>;
 }
@@ -31,6 +31,7 @@ export function dnsInPage(clock: Clock): DnsInPage {
   };
   return {
     plugin: {
+      kind: "internal",
       name: dnsPlugin.name,
       setup(context) {
         const datagrams = datagramsOf(context.agent.config.nodeName);

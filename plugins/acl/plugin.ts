@@ -10,7 +10,7 @@
  *   legacy.ts     tokens of Consul 1.3    server-token.ts         a server's own agent token
  */
 import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/internal.ts";
-import type { AgentTokensApi, Lifecycle, Plugin, PluginContext } from "../../core/plugin/mod.ts";
+import type { AgentTokensApi, InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/mod.ts";
 import { apiContext, httpRoutes } from "../http/internal.ts";
 import { AclAdmin } from "./admin/admin.ts";
 import { AclLeaderRoutine } from "./leader/leader.ts";
@@ -20,7 +20,8 @@ import { aclRoutes } from "./routes/routes.ts";
 import { aclCall, aclMethods } from "./rpc/rpc.ts";
 import { ServerTokenIssuer } from "./server-token.ts";
 
-export const aclPlugin: Plugin = {
+export const aclPlugin: InternalPlugin = {
+  kind: "internal",
   name: "acl",
   setup(context) {
     const { agent, rpc, server, extend } = context;
@@ -31,7 +32,7 @@ export const aclPlugin: Plugin = {
   },
 };
 
-function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: PluginContext<undefined>, server: ServerContext) {
+function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalContext<undefined>, server: ServerContext) {
   const { config, nodeId, tokens } = agent;
   const { clock, crypto } = runtime;
   const { acl, store } = rpc;

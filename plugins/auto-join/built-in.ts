@@ -1,9 +1,9 @@
 /** Our providers. Each is loaded when it is first named, so that the others cost no memory. */
 
-import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
-const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: DiscoveryProvider }>>> = {
+const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: InternalDiscoveryProvider }>>> = {
   // Anywhere
   exec: () => import("./providers/exec.ts"),
   file: () => import("./providers/file.ts"),
@@ -24,12 +24,15 @@ const builtIn: Readonly<Record<string, () => Promise<{ readonly provider: Discov
 };
 
 /** `added` are the providers of plugins. */
-export function providerNames(added: readonly DiscoveryProvider[]): readonly string[] {
+export function providerNames(added: readonly InternalDiscoveryProvider[]): readonly string[] {
   return [...new Set([...Object.keys(builtIn), ...added.map(({ name }) => name)])].sort();
 }
 
 /** Rejects with `config-invalid` if there is none of this name. */
-export async function loadProvider(name: string, added: readonly DiscoveryProvider[]): Promise<DiscoveryProvider> {
+export async function loadProvider(
+  name: string,
+  added: readonly InternalDiscoveryProvider[],
+): Promise<InternalDiscoveryProvider> {
   const load = Object.hasOwn(builtIn, name) ? builtIn[name] : undefined;
   const found = added.findLast((provider) => provider.name === name) ?? (await load?.())?.provider;
   if (found !== undefined) return found;

@@ -1,12 +1,12 @@
 /** The keys of an entry, as its provider declares them. */
 import { expandEmbeddedAddress, type NetworkInterfaceSource } from "../../core/config/addresses/addresses.ts";
-import type { DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { DiscoveryOptions, InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
 export function resolveProviderOptions(
-  { keys }: DiscoveryProvider,
+  { keys }: InternalDiscoveryProvider,
   given: StringMap,
   host?: NetworkInterfaceSource,
 ): DiscoveryOptions {
@@ -31,7 +31,7 @@ const namedLikeSecret = /token$|secret|password|api_?key/i;
 const secretLengthMin = 4;
 
 /** Servers and libraries like to quote a request in their errors. */
-export function hideSecrets(message: string, given: StringMap, keys: DiscoveryProvider["keys"]): string {
+export function hideSecrets(message: string, given: StringMap, keys: InternalDiscoveryProvider["keys"]): string {
   return Object.entries(given)
     .flatMap(([name, value]) => ((keys?.[name]?.secret ?? namedLikeSecret.test(name)) ? value : queryValuesOf(value)))
     .filter((secret) => secret.length >= secretLengthMin)

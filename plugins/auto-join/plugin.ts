@@ -15,7 +15,7 @@
  * Providers share needs.ts (ports), address-list.ts and json-path.ts (answers), resolver.ts (DNS
  * servers), files.ts, port-key.ts and access-keys.ts (keys that several of them have).
  *
- * Of the core, providers and these shared files import only `proconsul/plugin`.
+ * Of the core, providers and these shared files import only core/plugin/mod.ts.
  *
  * Entries come from local configuration only. Over the API, `provider=exec` would let any caller
  * run programs.
@@ -23,10 +23,11 @@
 
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { kubernetesClients } from "../../core/plugin/kubernetes.ts";
-import { addressSources, awsCredentialSources, type Plugin } from "../../core/plugin/plugin.ts";
+import { addressSources, awsCredentialSources, type InternalPlugin } from "../../core/plugin/plugin.ts";
 import { openJoinAddressSource } from "./source.ts";
 
-export const autoJoinPlugin: Plugin = {
+export const autoJoinPlugin: InternalPlugin = {
+  kind: "internal",
   name: "auto-join",
   setup({ agent, runtime, logger, extend, extensions }) {
     extend(addressSources, (entry, pool) =>

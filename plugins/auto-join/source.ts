@@ -2,7 +2,7 @@
 import type { AutoJoinSource } from "../../core/api/discovery.ts";
 import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
-import type { DiscoveryContext, DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { InternalDiscoveryContext, InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -21,12 +21,12 @@ const watchAgainMax: Millis = 60_000;
 /** `added` are the providers of plugins. Throws `config-invalid` if the entry is malformed. */
 export function openJoinAddressSource(
   entry: string,
-  added: readonly DiscoveryProvider[],
-  context: DiscoveryContext,
+  added: readonly InternalDiscoveryProvider[],
+  context: InternalDiscoveryContext,
 ): AutoJoinSource {
   const { provider: name, options: given } = parseAutoJoinEntry(entry);
   const { clock } = context.runtime;
-  let keys: DiscoveryProvider["keys"];
+  let keys: InternalDiscoveryProvider["keys"];
   const loaded = loadProvider(name, added).then((provider) => {
     keys = provider.keys;
     return { provider, options: resolveProviderOptions(provider, given, context.runtime.host) };
@@ -45,7 +45,9 @@ export function openJoinAddressSource(
           warn,
         );
       } catch (cause) {
-        throw new AgentError("rejected", { message: describe(cause) });
+        const message = describe(cause);
+        if (!cancel.aborted) (await usable)?.provider.onError?.(message);
+        throw new AgentError("rejected", { message });
       }
     },
     async watch(changed, cancel) {
@@ -60,7 +62,9 @@ export function openJoinAddressSource(
           return await provider.watch(options, changed, signal, context);
         } catch (error) {
           abort();
-          if (!cancel.aborted) warn(`watching failed, and begins again in ${delay / 1000} s: ${textOf(error)}`);
+          if (cancel.aborted) return;
+          provider.onError?.(describe(error));
+          warn(`watching failed, and begins again in ${delay / 1000} s: ${textOf(error)}`);
         }
         await pause(clock, delay, cancel);
       }

@@ -5,8 +5,9 @@
 
 import type { ArchiveMeta } from "../../core/archive/format.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { PluginEntry } from "../../core/config/plugins.ts";
-import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -56,7 +57,7 @@ export interface CliContext {
   /** The plugins of `consul agent`. Some have a section of the configuration. */
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
-  readonly checkPlugins?: (plugins: readonly PluginEntry[]) => Promise<void>;
+  readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
 }
 
 /** Access to the data directory of a stopped server, beyond what `Host` offers. */
@@ -103,7 +104,7 @@ interface ProxyPorts {
 export interface AutoJoinProviders {
   readonly names: readonly string[];
   /** Rejects if there is none of this name. */
-  readonly provider: (name: string) => Promise<DiscoveryProvider>;
+  readonly provider: (name: string) => Promise<InternalDiscoveryProvider>;
   /** Resolves with at least one address. */
   readonly find: (entry: string, pool: "lan" | "wan") => Promise<readonly string[]>;
 }

@@ -23,11 +23,11 @@ import {
   CancelSource,
   type Clock,
   formatAddress,
+  type InternalContext,
   type Lifecycle,
   type Logger,
   type Millis,
   messageOf,
-  type PluginContext,
   pause,
   randomBetween,
   type StoreApi,
@@ -147,7 +147,7 @@ export class AutoEncrypt {
 }
 
 /** Throws `config-invalid` if the runtime cannot make keys. */
-export function setUpAutoEncrypt(context: PluginContext<unknown>, client: ClientContext): Lifecycle {
+export function setUpAutoEncrypt(context: InternalContext<unknown>, client: ClientContext): Lifecycle {
   const { agent, runtime, rpc, hooks, extend } = context;
   const { clock, random, certificates, name } = runtime;
   if (certificates === undefined)

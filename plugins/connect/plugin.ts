@@ -27,7 +27,7 @@ import {
   rpcMethods,
   type ServerContext,
 } from "../../core/agent/internal.ts";
-import type { AgentApi, ExtensionPoint, Plugin, PluginContext } from "../../core/plugin/mod.ts";
+import type { AgentApi, ExtensionPoint, InternalContext, InternalPlugin } from "../../core/plugin/mod.ts";
 import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/internal.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { Ca } from "./ca/ca.ts";
@@ -50,7 +50,8 @@ export interface ConnectApi {
 /** The Connect plugin extends this point, so that other plugins can get certificates. */
 export const connectApi: ExtensionPoint<ConnectApi> = { name: "connect.api" };
 
-export const connectPlugin: Plugin = {
+export const connectPlugin: InternalPlugin = {
+  kind: "internal",
   name: "connect",
   setup(context) {
     const { agent, runtime, rpc, server, client, extend } = context;
@@ -73,7 +74,7 @@ export function connectRoutes(context: ApiContext, { ca, leafCertificates }: Con
   ];
 }
 
-function setUpServer({ agent, runtime, logger, rpc, extend }: PluginContext<unknown>, server: ServerContext): Ca {
+function setUpServer({ agent, runtime, logger, rpc, extend }: InternalContext<unknown>, server: ServerContext): Ca {
   const { catalog, store, datacenters, tls, raft } = server;
   const { config, tokens } = agent;
   const { clock, crypto } = runtime;

@@ -19,7 +19,7 @@
 
 import type { ListenAddress } from "../../core/config/config.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
-import { type Lifecycle, type Plugin, type PluginContext, queryExecutors } from "../../core/plugin/plugin.ts";
+import { type InternalContext, type InternalPlugin, type Lifecycle, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, StreamListener } from "../../core/ports/mod.ts";
 import { AgentError, assert, hasErrorCode } from "../../core/types/errors.ts";
 import { Lookup } from "./lookup.ts";
@@ -33,10 +33,11 @@ import { TcpConnections } from "./tcp.ts";
  */
 const portAttemptsMax = 16;
 
-export const dnsPlugin: Plugin = {
+export const dnsPlugin: InternalPlugin = {
+  kind: "internal",
   name: "dns",
   needs: ["datagrams", "streams"],
-  setup(context: PluginContext<undefined>): Lifecycle {
+  setup(context: InternalContext<undefined>): Lifecycle {
     const { agent, logger, runtime } = context;
     const { name, clock, crypto, datagrams, metrics, streams, tls } = runtime;
     assert(datagrams !== undefined && streams !== undefined, "the runtime has UDP and TCP sockets");

@@ -1,8 +1,9 @@
 /** Runs the jobs of `consul exec`, if `disable_remote_exec = false`. */
-import { type Plugin, remoteExecEvent, uuid } from "../../core/plugin/mod.ts";
+import { type InternalPlugin, remoteExecEvent, uuid } from "../../core/plugin/mod.ts";
 import { RemoteExec } from "./remote-exec.ts";
 
-export const execPlugin: Plugin = {
+export const execPlugin: InternalPlugin = {
+  kind: "internal",
   name: "exec",
   setup({ runtime, agent, hooks }) {
     const { processes, host, clock, crypto } = runtime;

@@ -7,7 +7,7 @@
  * The agent is a `snapshot_copy`, so its clients cannot write. settings.ts reads the configuration.
  */
 import { queryPrerequisites, restoreBlockers } from "../../core/agent/extension.ts";
-import { AgentError, type Millis, type Plugin, parseDuration } from "../../core/plugin/mod.ts";
+import { AgentError, type InternalPlugin, type Millis, parseDuration } from "../../core/plugin/mod.ts";
 import { type HttpMiddleware, httpMiddleware } from "../http/extension.ts";
 import { OriginClient } from "./origin.ts";
 import { Replica } from "./replica.ts";
@@ -17,7 +17,8 @@ const dnsMaxStaleDefault: Millis = 87_600 * 3_600_000;
 const restoreDeniedMessage = "Permission denied: this agent follows a cluster. Restore the snapshot there";
 
 /** Makes the agent a replica if its configuration has the block `follow`. */
-export const followPlugin: Plugin<FollowSettings | undefined> = {
+export const followPlugin: InternalPlugin<FollowSettings | undefined> = {
+  kind: "internal",
   name: "follow",
   config: { schema: { parse: parseSettings } },
   configDefaults: async ({ settings }) => new Map(settings.has("follow") ? [["snapshot_copy", true]] : []),
@@ -35,9 +36,9 @@ export const followPlugin: Plugin<FollowSettings | undefined> = {
       );
     const origin = new OriginClient(settings, runtime.httpClient, agent.config.datacenter);
     const replica = new Replica({ settings, origin, server, runtime, logger });
-    extend(httpMiddleware, { path: "/v1/*", handler: guard(replica) });
+    extend(httpMiddleware, { path: "/v1/*", handler: guard(replica), appliesInProcess: true });
     extend(restoreBlockers, restoreDeniedMessage);
-    // DNS and readers in this process do not pass through the middleware.
+    // DNS and direct readers of the store do not pass through the middleware.
     extend(queryPrerequisites, {
       blocks: () => !replica.isReadable,
       async prepare() {

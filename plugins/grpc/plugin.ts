@@ -11,9 +11,10 @@
  * All of that is loaded with the first connection, so other agents pay nothing for it.
  */
 import { firstByte, leadershipTransfers, serverProtocols } from "../../core/agent/internal.ts";
-import type { ByteStream, Plugin } from "../../core/plugin/mod.ts";
+import type { ByteStream, InternalPlugin } from "../../core/plugin/mod.ts";
 
-export const grpcPlugin: Plugin = {
+export const grpcPlugin: InternalPlugin = {
+  kind: "internal",
   name: "grpc",
   setup(context) {
     const { server, client, runtime, extend } = context;

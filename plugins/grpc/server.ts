@@ -5,9 +5,9 @@ import {
   type ByteStream,
   type Bytes,
   type ErrorCode,
+  type InternalContext,
   type Millis,
   messageOf,
-  type PluginContext,
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
@@ -37,7 +37,7 @@ const codes: Partial<Record<ErrorCode, number>> = {
 };
 const responseHeaders = [":status", "200", "content-type", contentType];
 
-type Context = PluginContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
+type Context = InternalContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
 
 /** Returns the function that serves a connection. It rejects if the client breaks a rule. */
 export function grpcConnectionHandler(context: Context): (connection: ByteStream) => Promise<void> {

@@ -30,7 +30,7 @@ import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type SharedReply, textReply } from "./reply.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
-import type { HttpReply, HttpRequest, Route } from "./route.ts";
+import { type HttpReply, type HttpRequest, inProcessAddress, type Route } from "./route.ts";
 import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
@@ -238,7 +238,8 @@ export class HttpApp {
     if (query === undefined) return emptyReply(500);
     if (isEndpointBlocked(config, path)) return endpointBlockedReply;
     const rejection = route.methods.length > 0 ? checkAllowedMethod(method, route.methods) : undefined;
-    return rejection ?? (isWriteAllowedFrom(config, method, from.host) ? undefined : textReply(403, "Access is restricted"));
+    const isAllowed = from === inProcessAddress || isWriteAllowedFrom(config, method, from.host);
+    return rejection ?? (isAllowed ? undefined : textReply(403, "Access is restricted"));
   }
 
   async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis): Promise<HttpReply> {

@@ -6,7 +6,7 @@ import { readCacheKey } from "../../core/api/read-key.ts";
 import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { QueryKind, QueryOf, QueryResults, ResultItemOf } from "../../core/catalog/model/queries.ts";
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
-import type { PluginContext } from "../../core/plugin/plugin.ts";
+import type { InternalContext } from "../../core/plugin/plugin.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
@@ -49,7 +49,7 @@ export interface ApiContext {
 }
 
 /** Returns the parts of a plugin's context that `serveShared` and routes take. */
-export function apiContext({ agent, runtime }: Pick<PluginContext<unknown>, "agent" | "runtime">): ApiContext {
+export function apiContext({ agent, runtime }: Pick<InternalContext<unknown>, "agent" | "runtime">): ApiContext {
   // Operators look for failed requests under Consul's name, whichever plugin serves the route.
   const logger = runtime.logger.child("agent").child("http");
   const { clock, compression, crypto, metrics, host, logFollow } = runtime;

@@ -1,5 +1,5 @@
 /**
- * `proconsul/http`: how a plugin adds a route to the HTTP API.
+ * How a built-in feature adds a route to the HTTP API. It is a part of `proconsul/unstable`.
  *
  * ```ts
  * context.extend(httpRoutes, {
@@ -12,7 +12,7 @@
 
 // Routes and middleware.
 
-export { type HttpMiddleware, honoRoute, httpMiddleware } from "./hono.ts";
+export { type HttpMiddleware, httpMiddleware } from "./hono.ts";
 export { type HttpReply, type HttpRequest, httpRoutes, type Route } from "./route.ts";
 
 // Requests and replies, with Consul's parameters and headers.

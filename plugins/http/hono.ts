@@ -1,4 +1,4 @@
-/** Runs the Hono apps and the Hono middleware of plugins. */
+/** Runs the Hono middleware of plugins, and converts requests for the plugins' handlers. */
 import { Hono, type MiddlewareHandler } from "hono";
 import { escapePath } from "../../core/go/url.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
@@ -11,44 +11,18 @@ import { gzipIfAccepted } from "./gzip.ts";
 import { logError } from "./log.ts";
 import { errorReply, HttpError } from "./reply.ts";
 import { bodyTooLargeError } from "./request.ts";
-import type { HttpReply, Route } from "./route.ts";
-import { cleanPath } from "./target.ts";
+import type { HttpReply } from "./route.ts";
 
-/** The largest body that a Hono app or middleware can read. */
-const bodyBytesMax = 1 << 20;
-
-/**
- * Makes a route for `httpRoutes` that passes all requests below `path` to a Hono app. The app sees
- * the rest of the path, as with Hono's `mount`. `path` must end in "/". `needs` holds for all
- * methods; without it, GET needs agent:read and other methods need agent:write.
- */
-export function honoRoute(
-  path: string,
-  app: { fetch(request: Request): Response | Promise<Response> },
-  options: Pick<Route, "needs"> = {},
-): Route {
-  if (!path.endsWith("/")) throw new Error(`The path of a Hono app must end in "/": ${path}`);
-  return {
-    ...options,
-    path,
-    methods: [],
-    // Any reply of an app may be endless.
-    streams: () => true,
-    handle(request) {
-      const rest = `/${request.rest}`;
-      // A URL would resolve these segments, and the app would act on another name than was sent.
-      if (cleanPath(rest) !== rest) throw new HttpError(400, 'Bad request: the path has "//", "." or ".."');
-      const read = () => request.body(bodyBytesMax);
-      return fetchFrom(request, rest, read, (converted) => app.fetch(converted));
-    },
-  };
-}
+/** The largest body that a plugin's route or middleware can read. */
+export const bodyBytesMax = 1 << 20;
 
 /** Hono middleware, and the paths of the HTTP API that it wraps. */
 export interface HttpMiddleware {
   /** A pattern of Hono, such as "/v1/kv/*". Default: all paths. */
   readonly path?: string;
   readonly handler: MiddlewareHandler;
+  /** Also wraps the requests of the typed clients inside the agent. Default: false. */
+  readonly appliesInProcess?: boolean;
 }
 
 /**
@@ -89,33 +63,46 @@ interface Exchange {
   response?: Response;
 }
 
+const exchangeKey = Symbol("exchange");
+
+/** `c.env` of middleware. */
+interface Bindings {
+  readonly remoteAddress: string;
+  readonly [exchangeKey]: Exchange;
+}
+
 /** Returns `api.handle` inside the middleware. The function never throws or rejects. */
 export function withMiddleware(context: ApiContext, api: Api, middleware: readonly HttpMiddleware[]): Api["handle"] {
+  if (middleware.length === 0) return (request) => api.handle(request);
+
   // Middleware must match the path that the API routes by, or another spelling would get past it.
-  const hono = new Hono<{ Bindings: Exchange }>({ getPath: (_, options) => options?.env?.path ?? "/" });
+  const hono = new Hono<{ Bindings: Bindings }>({ getPath: (_, options) => options?.env?.[exchangeKey].path ?? "/" });
   const failed = (request: DirectRequest, error: unknown): HttpReply => {
     logError(context, request, error);
     return errorReply(error);
   };
   hono.use(async (c, next) => {
     await next();
-    if (c.finalized) c.env.response = c.res;
+    if (c.finalized) c.env[exchangeKey].response = c.res;
   });
   for (const { path = "*", handler } of middleware) hono.use(path, handler);
   hono.all("*", async (c) => {
-    const reply = await api.handle(afterMiddleware(c.env, c.req.raw.headers));
+    const reply = await api.handle(afterMiddleware(c.env[exchangeKey], c.req.raw.headers));
     // Many clients share this body, so it is copied only if middleware reads it.
     const stream = reply.stream ?? (reply.body.length > 0 ? lazyStream(async () => reply.body) : undefined);
     const response = toResponse("GET", stream === undefined ? reply : { ...reply, stream });
-    c.env.inner = { reply, body: response.body };
+    c.env[exchangeKey].inner = { reply, body: response.body };
     return response;
   });
-  hono.onError((error, c) => ("getResponse" in error ? error.getResponse() : toResponse("GET", failed(c.env.request, error))));
+  hono.onError((error, c) =>
+    "getResponse" in error ? error.getResponse() : toResponse("GET", failed(c.env[exchangeKey].request, error)),
+  );
 
   const run = async (exchange: Exchange): Promise<HttpReply> => {
     const { request, path } = exchange;
     const read = () => (exchange.body ??= request.body(bodyBytesMax));
-    const returned = await fetchFrom(request, path, read, (converted) => hono.fetch(converted, exchange));
+    const bindings = { remoteAddress: request.from.host, [exchangeKey]: exchange };
+    const returned = await fetchFrom(request, path, read, (converted) => hono.fetch(converted, bindings));
     const { inner, response = returned } = exchange;
     const reply = await fromResponse(response, true);
     if (inner === undefined || response.body !== inner.body) return reply;
@@ -156,14 +143,28 @@ function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
   };
 }
 
-/** Calls `fetch` with a web-standard request. `read` is called only if its body is used. */
+/** Calls `fetch` with a web-standard request. */
 async function fetchFrom(
   request: DirectRequest,
   path: string,
   read: () => Promise<Bytes>,
   fetch: (request: Request) => Response | Promise<Response>,
 ): Promise<Response> {
-  const { method, target, cancel } = request;
+  const { cancel } = request;
+  const aborter = new AbortController();
+  const abort = (): void => aborter.abort();
+  if (cancel.aborted) abort();
+  cancel.addEventListener("abort", abort);
+  try {
+    return await fetch(toWebRequest(request, path, read, aborter.signal));
+  } finally {
+    cancel.removeEventListener("abort", abort);
+  }
+}
+
+/** `path` is the decoded path of the new request. `read` is called only if its body is used. */
+export function toWebRequest(request: DirectRequest, path: string, read: () => Promise<Bytes>, signal: AbortSignal): Request {
+  const { method, target } = request;
   // `Request` would refuse these, or turn them into another method.
   if (!/^[A-Z]+$/.test(method) || ["CONNECT", "TRACE", "TRACK"].includes(method))
     throw new HttpError(405, `method ${method} not allowed`);
@@ -173,16 +174,8 @@ async function fetchFrom(
   // The agent alone compresses replies.
   const headers = [...request.headers()].filter(([name]) => name !== "accept-encoding");
   const body = method === "GET" || method === "HEAD" ? null : lazyStream(read);
-  const aborter = new AbortController();
-  const abort = (): void => aborter.abort();
-  if (cancel.aborted) abort();
-  cancel.addEventListener("abort", abort);
-  try {
-    const init = { method, headers, body, duplex: "half", signal: aborter.signal };
-    return await fetch(new Request(origin + escapePath(path) + query, init));
-  } finally {
-    cancel.removeEventListener("abort", abort);
-  }
+  const init = { method, headers, body, duplex: "half", signal };
+  return new Request(origin + escapePath(path) + query, init);
 }
 
 function lazyStream(read: () => Promise<Bytes>): ReadableStream<Uint8Array> {

@@ -17,7 +17,7 @@
 
 import { clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
-import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
+import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
@@ -28,7 +28,14 @@ import { type ApiContext, apiContext } from "./context.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
 import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
-import { httpRoutes, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
+import {
+  httpRoutes,
+  inProcessAddress,
+  inProcessHttpApiPoint,
+  notRunningMessage,
+  type Route,
+  routeTableExtensionPoint,
+} from "./route.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
 
@@ -38,21 +45,26 @@ import { missingPluginRoutes } from "./routes/unsupported.ts";
  */
 const headerBytesMax = 1024 * 1024 + 4096;
 
-export const httpPlugin: Plugin = {
+export const httpPlugin: InternalPlugin = {
+  kind: "internal",
   name: "http",
   needs: ["httpServer"],
   setup: (context) => new HttpService(context),
 };
 
 class HttpService implements Lifecycle {
-  readonly #context: PluginContext<undefined>;
+  readonly #context: InternalContext<undefined>;
   readonly #listeners: HttpListener[] = [];
   readonly #closing = new CancelSource();
   #app: HttpApp | undefined;
+  #handleInProcess: HttpApp["handle"] | undefined;
 
-  constructor(context: PluginContext<undefined>) {
+  constructor(context: InternalContext<undefined>) {
     this.#context = context;
-    context.extend(inProcessHttpApiPoint, { send: (request) => this.#send(request) });
+    context.extend(inProcessHttpApiPoint, {
+      send: (request) => this.#send(request),
+      fetch: async (request, from = inProcessAddress) => this.#runningApp().fetch(request, from, this.#handleInProcess),
+    });
     context.extend(routeTableExtensionPoint, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
   }
 
@@ -62,8 +74,9 @@ class HttpService implements Lifecycle {
     const app = createApp(api, this.#context.extensions(httpRoutes));
     this.#app = app;
     const middleware = this.#context.extensions(httpMiddleware);
-    const handle: HttpApp["handle"] =
-      middleware.length === 0 ? (request) => app.handle(request) : withMiddleware(api, app, middleware);
+    const handle = withMiddleware(api, app, middleware);
+    const inProcessMiddleware = middleware.filter(({ appliesInProcess }) => appliesInProcess);
+    this.#handleInProcess = withMiddleware(api, app, inProcessMiddleware);
     for (const at of agent.config.httpAddrs) announce("http", await this.#listen("http", at, app, handle));
     const bound = this.#listeners.map(({ local }) => local);
     await listenOnIpv6Loopback(bound, logger, (at) => this.#listen("http", at, app, handle));
@@ -75,9 +88,13 @@ class HttpService implements Lifecycle {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(deadline)));
   }
 
+  #runningApp(): HttpApp {
+    if (this.#app === undefined) throw new AgentError("closed", { message: notRunningMessage });
+    return this.#app;
+  }
+
   async #send(request: DirectRequest): Promise<DirectResponse> {
-    if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
-    const response = await this.#app.handle(request);
+    const response = await this.#runningApp().handle(request);
     if (response.stream === undefined) return request.method === "HEAD" ? { ...response, body: emptyBytes } : response;
     if (response.isFinite) return { status: response.status, headers: response.headers, body: await bodyOf(response.stream) };
     await response.stream.cancel();
@@ -110,7 +127,7 @@ async function bodyOf(stream: ReadableStream<Uint8Array>): Promise<Bytes> {
 
 /** Creates the API without a listener. */
 export function createApp(context: ApiContext, extensions: readonly Route[]): HttpApp {
-  // The last route of a path counts, so a user's plugin can replace a route of ours.
+  // The last route of a path counts, so an internal plugin can replace a route of ours.
   const routes = [...new Map([...apiRoutes(context), ...extensions].map((route) => [route.path, route])).values()];
   return new HttpApp(context, [...routes, ...missingPluginRoutes(routes)]);
 }

@@ -128,7 +128,17 @@ export interface InProcessHttpApi {
    * streams its reply.
    */
   send(request: DirectRequest): Promise<DirectResponse>;
+  /**
+   * Like `send`, for a web request, and with streaming. `from` is the HTTP client on whose behalf
+   * the request is made. Without it, `allow_write_http_from` does not apply.
+   */
+  fetch(request: Request, from?: Address): Promise<Response>;
 }
+
+export const notRunningMessage = "The agent's HTTP API is not running";
+
+/** The origin of the agent's own requests. It is compared by identity, so nobody can forge it. */
+export const inProcessAddress: Address = { host: "127.0.0.1", port: 0 };
 
 /**
  * The HTTP plugin extends this point during its `setup`. So plugins that come `after` it can use

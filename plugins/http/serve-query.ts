@@ -1,7 +1,7 @@
 /** Blocking queries for the routes of plugins, without the options that only our routes need. */
 import { requireVisible } from "../../core/catalog/model/connect-records.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../../core/catalog/model/queries.ts";
-import type { PluginContext } from "../../core/plugin/plugin.ts";
+import type { InternalContext } from "../../core/plugin/plugin.ts";
 import { apiContext, serveShared } from "./context.ts";
 import { readParameters } from "./query.ts";
 import { jsonBody } from "./reply.ts";
@@ -17,7 +17,7 @@ import { buildRenderedReply } from "./shared.ts";
  * encoded in one turn, so the query should have a small result.
  */
 export async function serveQuery<Kind extends QueryKind>(
-  context: Pick<PluginContext<unknown>, "agent" | "runtime">,
+  context: Pick<InternalContext<unknown>, "agent" | "runtime">,
   request: HttpRequest,
   options: {
     readonly query: { readonly kind: Kind } & QueryOf<Kind>;

@@ -14,7 +14,7 @@ import {
   rpcMethods,
   validateJoinCodeLimits,
 } from "../../core/agent/internal.ts";
-import { AgentError, type Permission, type Plugin, type PluginContext, parseDuration } from "../../core/plugin/mod.ts";
+import { AgentError, type InternalContext, type InternalPlugin, type Permission, parseDuration } from "../../core/plugin/mod.ts";
 import {
   emptyReply,
   HttpError,
@@ -29,7 +29,8 @@ import { enroll } from "./enroll.ts";
 import { ServerJoinCodeIssuer } from "./issuer.ts";
 import { createJoinCodeCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";
 
-export const joinCodesPlugin: Plugin = {
+export const joinCodesPlugin: InternalPlugin = {
+  kind: "internal",
   name: "join-codes",
   configDefaults: enroll,
   setup(context) {
@@ -42,7 +43,7 @@ export const joinCodesPlugin: Plugin = {
 };
 
 /** Consul does not have these routes. */
-function joinCodeRoutes({ agent, rpc }: PluginContext<undefined>): readonly Route[] {
+function joinCodeRoutes({ agent, rpc }: InternalContext<undefined>): readonly Route[] {
   const refuseOtherDatacenter = ({ query }: HttpRequest): void => {
     if (!["", agent.config.datacenter].includes(query.get("dc")))
       throw new HttpError(400, "Only the agents of a datacenter manage its join codes. Ask one of them");

@@ -11,10 +11,11 @@
  *   rows.ts       the rows of a Service, and the operations that write them
  */
 import { leaderRoutines } from "../../core/agent/extension.ts";
-import { CancelSource, kubernetesClients, messageOf, type Plugin } from "../../core/plugin/mod.ts";
+import { CancelSource, type InternalPlugin, kubernetesClients, messageOf } from "../../core/plugin/mod.ts";
 import { parseSettings, type Settings, throwInvalidSetting } from "./settings.ts";
 
-export const kubernetesSyncPlugin: Plugin<Settings | undefined> = {
+export const kubernetesSyncPlugin: InternalPlugin<Settings | undefined> = {
+  kind: "internal",
   name: "kubernetes-sync",
   config: { key: "kubernetes_sync", schema: { parse: parseSettings } },
   setup({ config: settings, agent, server, runtime, logger, extend, extensions }) {

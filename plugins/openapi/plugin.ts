@@ -11,10 +11,11 @@
  * Only this file is loaded before the first request. The tests in tests/plugins/openapi fail if a
  * route, an answer or a permission differs from its description.
  */
-import type { Plugin } from "../../core/plugin/mod.ts";
+import type { InternalPlugin } from "../../core/plugin/mod.ts";
 import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTableExtensionPoint, type SharedReply } from "../http/internal.ts";
 
-export const openapiPlugin: Plugin = {
+export const openapiPlugin: InternalPlugin = {
+  kind: "internal",
   name: "openapi",
   setup({ agent, extend, extensions }) {
     // The route needs no token, so each layout is rendered and compressed only once.

@@ -6,13 +6,14 @@
  *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
  */
 import { authorizeRequest, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/internal.ts";
-import type { Plugin } from "../../core/plugin/mod.ts";
+import type { InternalPlugin } from "../../core/plugin/mod.ts";
 import { apiContext, httpRoutes } from "../http/internal.ts";
 import { ServerExecutor } from "./executor.ts";
 import { queryRoutes } from "./routes.ts";
 import { executeCall, executionMethods } from "./wire.ts";
 
-export const preparedQueriesPlugin: Plugin = {
+export const preparedQueriesPlugin: InternalPlugin = {
+  kind: "internal",
   name: "prepared-queries",
   setup(context) {
     const { agent, rpc, server, runtime, logger, extend } = context;

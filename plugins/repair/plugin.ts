@@ -8,7 +8,7 @@ import {
   repairKinds,
   rpcMethods,
 } from "../../core/agent/internal.ts";
-import { type AgentApi, inNetworks, type Plugin } from "../../core/plugin/mod.ts";
+import { type AgentApi, type InternalPlugin, inNetworks } from "../../core/plugin/mod.ts";
 import {
   checkRunsJson,
   endpointBlockedReply,
@@ -31,7 +31,8 @@ const withId = repairKinds.filter((kind) => kind !== "maintenance");
 const pathPattern = new RegExp(`^(.+?)/(?:(${withId.join("|")})/(.+)|maintenance)$`, "s");
 const loopback = ["127.0.0.0/8", "::1/128"];
 
-export const repairPlugin: Plugin = {
+export const repairPlugin: InternalPlugin = {
+  kind: "internal",
   name: "repair",
   setup({ agent, rpc, server, runtime, logger, extend }) {
     const repairs = new RepairDispatcher({ agent, rpc, server, logger, crypto: runtime.crypto });

@@ -17,13 +17,13 @@ import {
   type SnapshotTarget,
   snapshotTargets,
 } from "../../core/agent/extension.ts";
-import { AgentError, type Lifecycle, type Permission, type Plugin, type PluginContext } from "../../core/plugin/mod.ts";
+import { AgentError, type InternalContext, type InternalPlugin, type Lifecycle, type Permission } from "../../core/plugin/mod.ts";
 import { httpRoutes, isPretty, jsonReply, parseWriteOptions } from "../http/extension.ts";
 import { folderTarget } from "./folder.ts";
 import { LastSnapshotTracker } from "./last-success.ts";
 import { parseSettings, type Settings } from "./settings.ts";
 
-type Context = PluginContext<Settings | undefined>;
+type Context = InternalContext<Settings | undefined>;
 
 const statusPermissions: readonly Permission[] = [{ resource: "operator", action: "read" }];
 const off = { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" };
@@ -32,7 +32,8 @@ const statusCall = readCall("SnapshotSchedule.Status", {}, (reply) => new Fields
 /** Is never forwarded, so two servers that take each other for the leader cause no loop. */
 const leaderStatusCall = { ...statusCall, method: "SnapshotSchedule.LeaderStatus" };
 
-export const snapshotSchedulePlugin: Plugin<Settings | undefined> = {
+export const snapshotSchedulePlugin: InternalPlugin<Settings | undefined> = {
+  kind: "internal",
   name: "snapshot-schedule",
   config: { key: "snapshot_schedule", schema: { parse: parseSettings } },
   setup(context) {

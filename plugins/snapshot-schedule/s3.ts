@@ -10,9 +10,9 @@ import {
   type Cancel,
   CancelSource,
   type HttpClientResponse,
+  type InternalContext,
   type Millis,
   messageOf,
-  type PluginContext,
   piecesInTurns,
   text,
   toBase64,
@@ -22,7 +22,7 @@ import {
 import { describeError } from "./s3-errors.ts";
 import { type Settings, throwInvalidSetting } from "./settings.ts";
 
-type Context = Pick<PluginContext<unknown>, "runtime" | "extensions">;
+type Context = Pick<InternalContext<unknown>, "runtime" | "extensions">;
 
 const requestTimeMax: Millis = 30_000;
 /** For a request that uploads or downloads a snapshot, or a part of one. */

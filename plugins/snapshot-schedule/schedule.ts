@@ -117,12 +117,12 @@ export class Schedule {
     await this.#collected;
     while (!term.aborted) {
       const start = Math.floor(clock.wall() / settings.interval) * settings.interval;
-      const attempt = new CancelSource();
+      const attempt = new AbortController();
       const end = abortWith(term, attempt);
       try {
         if (((await last.get())?.at ?? -1) < start) {
           const message = `the snapshot was not stored within ${attemptTimeMax / 60_000} minutes`;
-          await withTimeout(clock, attemptTimeMax, this.#attempt(start, attempt), message);
+          await withTimeout(clock, attemptTimeMax, this.#attempt(start, attempt.signal), message);
         }
       } catch (error) {
         if (term.aborted) return;
@@ -136,7 +136,7 @@ export class Schedule {
     }
   }
 
-  async #attempt(start: EpochMillis, cancel: Cancel): Promise<void> {
+  async #attempt(start: EpochMillis, cancel: AbortSignal): Promise<void> {
     const { runtime, logger, last, open } = this.#options;
     const target = await open();
     const names = [...new Set(await target.list(this.#prefix, cancel))].sort();
@@ -157,7 +157,7 @@ export class Schedule {
   }
 
   /** Makes an ID if this cluster has none, or shares it with a copy of its data directories. */
-  async #clusterId(target: SnapshotTarget, names: readonly string[], cancel: Cancel): Promise<string> {
+  async #clusterId(target: SnapshotTarget, names: readonly string[], cancel: AbortSignal): Promise<string> {
     const { runtime, logger, last } = this.#options;
     const [known, success] = [await last.cluster(), await last.get()];
     if (known !== undefined) {
@@ -199,7 +199,7 @@ export class Schedule {
     return damage === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
   }
 
-  async #store(target: SnapshotTarget, name: string, cancel: Cancel): Promise<void> {
+  async #store(target: SnapshotTarget, name: string, cancel: AbortSignal): Promise<void> {
     const { snapshots } = this.#options.server;
     if (snapshots === undefined) throw new AgentError("not-supported", { message: "this runtime cannot compress a snapshot" });
     const saved = await snapshots.save({ stale: false, cancel });
@@ -219,7 +219,7 @@ export class Schedule {
   }
 
   /** Passes a file on, but throws at its end unless it may be stored. */
-  async *#whileLeading(file: AsyncIterable<Bytes>, cancel: Cancel): AsyncGenerator<Bytes> {
+  async *#whileLeading(file: AsyncIterable<Bytes>, cancel: AbortSignal): AsyncGenerator<Bytes> {
     for await (const piece of limitArchiveSize(file)) {
       if (cancel.aborted) throw cancelledError();
       yield piece;
@@ -228,7 +228,7 @@ export class Schedule {
   }
 
   /** A leader that was paused or cut off does not know yet that it was deposed. */
-  async #confirmLeadership(cancel: Cancel): Promise<void> {
+  async #confirmLeadership(cancel: AbortSignal): Promise<void> {
     const { store, raft } = this.#options.server;
     await store.fresh("consistent", cancel);
     if (cancel.aborted) throw cancelledError();
@@ -236,7 +236,7 @@ export class Schedule {
   }
 
   /** Names after `verified` come from a wrong clock or a later leader, and must not displace it. */
-  async #prune(target: SnapshotTarget, names: readonly string[], verified: string, cancel: Cancel): Promise<void> {
+  async #prune(target: SnapshotTarget, names: readonly string[], verified: string, cancel: AbortSignal): Promise<void> {
     const { settings, logger } = this.#options;
     const older = settings.retain === 0 ? [] : names.filter((name) => name < verified);
     const errors: unknown[] = [];

@@ -9,16 +9,17 @@
  */
 import {
   type AgentConfig,
+  type InternalPlugin,
   type Logger,
   type MetricListener,
   metricSinks,
-  type Plugin,
   type Runtime,
 } from "../../core/plugin/mod.ts";
 import { StatsdSink } from "./statsd.ts";
 import { StatsiteSink } from "./statsite.ts";
 
-export const telemetryPlugin: Plugin = {
+export const telemetryPlugin: InternalPlugin = {
+  kind: "internal",
   name: "telemetry",
   setup({ runtime, agent, extend }) {
     const sinks = createSinks(runtime, agent.config.telemetry, runtime.logger.child("agent"));

@@ -13,7 +13,7 @@
  * in memory.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
-import type { Lifecycle, Plugin, PluginContext } from "../../core/plugin/plugin.ts";
+import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -21,14 +21,15 @@ import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/internal.t
 import { parseWatchDefinition, type WatchDefinition } from "./definition.ts";
 import { RunningWatch } from "./running-watch.ts";
 
-export const watchesPlugin: Plugin = {
+export const watchesPlugin: InternalPlugin = {
+  kind: "internal",
   name: "watches",
   after: ["http"],
   setup: (context) => new ConfiguredWatches(context),
 };
 
 class ConfiguredWatches implements Lifecycle {
-  readonly #context: PluginContext<undefined>;
+  readonly #context: InternalContext<undefined>;
   /** Uses the names under which Consul logs these messages. */
   readonly #logger: Logger;
   #running: readonly RunningWatch[] = [];
@@ -36,7 +37,7 @@ class ConfiguredWatches implements Lifecycle {
   readonly #finishing = new Set<RunningWatch>();
   #started = false;
 
-  constructor(context: PluginContext<undefined>) {
+  constructor(context: InternalContext<undefined>) {
     this.#context = context;
     this.#logger = context.runtime.logger.child("agent");
     context.hooks.onFilter("reloadConfig", (config) => {

@@ -54,7 +54,7 @@ await build({
   entryPoints: {
     web,
     edge,
-    ...Object.fromEntries(["plugin", "features", "http", "server"].map((name) => [`web-${name}`, sharing[name]])),
+    ...Object.fromEntries(["plugin", "features", "unstable"].map((name) => [`web-${name}`, sharing[name]])),
   },
   outdir,
   platform: "browser",

@@ -59,6 +59,9 @@ const layers = {
   adapters: [
     ["adapters/shared", "adapters/memory-network"],
     ["adapters/client"],
+    ["adapters/plugin/support"],
+    ["adapters/plugin/extensions"],
+    ["adapters/plugin"],
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/client/node-http"],

@@ -2,7 +2,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
-import { AgentError, type Bytes, type Plugin } from "../../core/plugin/mod.ts";
+import { AgentError, type Bytes, type InternalPlugin } from "../../core/plugin/mod.ts";
 import { piecesOf, readWhole } from "../../core/types/bytes.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
@@ -24,10 +24,11 @@ class Targets {
   onWrite: (content: Bytes) => Bytes = (content) => content;
   afterWrite: () => Promise<void> = async () => {};
   onRemove: (name: string) => void = () => {};
-  readonly plugin: Plugin;
+  readonly plugin: InternalPlugin;
 
   constructor(kind: "shared" | "separate") {
     this.plugin = {
+      kind: "internal",
       name: "memory",
       setup: ({ agent, extend }) => {
         const { nodeName } = agent.config;

@@ -7,7 +7,6 @@ import { after, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { AwsClient } from "aws4fetch";
 import { createRuntime } from "../../adapters/node/runtime.ts";
-import { CancelSource } from "../../core/plugin/mod.ts";
 import { equalBytes, piecesOf, readWhole } from "../../core/types/bytes.ts";
 import { folderTarget } from "../../plugins/snapshot-schedule/folder.ts";
 import { s3Target } from "../../plugins/snapshot-schedule/s3.ts";
@@ -179,9 +178,9 @@ describe("scheduled snapshots in a folder", () => {
       return Object.assign(handle, { sync: async () => void synced.push(path) });
     });
     const target = folderTarget(host, crypto, join(top, "a/b"));
-    await target.list("", new CancelSource());
+    await target.list("", new AbortController().signal);
     assert.deepEqual(synced, [join(top, "a"), top]);
-    await target.write("one.snap", piecesOf(new Uint8Array(1)), new CancelSource());
+    await target.write("one.snap", piecesOf(new Uint8Array(1)), new AbortController().signal);
     assert.equal(synced.at(-1), join(top, "a/b"));
   });
 
@@ -287,7 +286,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
       s3: { endpoint: `http://${address}`, server_side_encryption: true, ...access },
     });
     const target = s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings as Settings);
-    const [file, cancel] = [randomBytes(11_000_000), new CancelSource()];
+    const [file, cancel] = [randomBytes(11_000_000), new AbortController().signal];
     await target.write("whole.snap", piecesOf(file), cancel);
     assert.ok(equalBytes(await readWhole(target.read("whole.snap", cancel)), file));
     const { headers } = await s3.fetch(`${bucket}/whole.snap`, { method: "HEAD" });

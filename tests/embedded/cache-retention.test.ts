@@ -64,7 +64,10 @@ describe("entries of caches", () => {
     const setup = ({ agent }: { readonly agent: AgentApi }): void => {
       budget = agent.cacheBudget;
     };
-    await using server = await createAgent({ config: { node_name: "a" }, plugins: [{ name: "budget", setup }] });
+    await using server = await createAgent({
+      config: { node_name: "a" },
+      plugins: [{ kind: "internal", name: "budget", setup }],
+    });
     await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
     const read = async (name: string) => (await client.fetch(`/v1/catalog/service/${name}?cached`)).headers.get("X-Cache");
     assert.deepEqual([await read("web"), await read("web"), await read("db")], ["MISS", "HIT", "MISS"]);
@@ -77,7 +80,10 @@ describe("entries of caches", () => {
     const setup = ({ agent }: { readonly agent: AgentApi }): void => {
       budget = agent.cacheBudget;
     };
-    await using server = await createAgent({ config: { node_name: "a" }, plugins: [{ name: "budget", setup }] });
+    await using server = await createAgent({
+      config: { node_name: "a" },
+      plugins: [{ kind: "internal", name: "budget", setup }],
+    });
     await using client = await createAgent({ config: { node_name: "b", server: false, retry_join: [server.joinAddress] } });
     const body = JSON.stringify({ Node: "n", Address: "10.0.0.1", Service: { Service: "web" } });
     await server.fetch("/v1/catalog/register", { method: "PUT", body });

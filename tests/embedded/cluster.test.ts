@@ -1,7 +1,7 @@
 /** `createCluster`, and agents that meet within one process. */
 import { Resolver } from "node:dns/promises";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -94,7 +94,8 @@ describe("createCluster", () => {
   it("createCluster() rejects zero servers, and stops all members if one fails to start", async () => {
     await assert.rejects(createCluster({ servers: 0 }), /servers must be an integer from 1/);
     const stopped: string[] = [];
-    const picky: Plugin = {
+    const picky: InternalPlugin = {
+      kind: "internal",
       name: "picky",
       setup({ agent, hooks }) {
         hooks.onNotify("agentStopping", () => stopped.push(agent.config.nodeName));

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkDefinition } from "../../core/config/definitions/defaults.ts";
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { httpRoutes } from "../../plugins/http/extension.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -47,7 +47,8 @@ describe("createAgent", () => {
       stream: () => new Response(chunks(), { headers: { "Content-Type": "text/plain" } }),
       proxied: (agentUrl) => fetch(`${agentUrl}/v1/status/peers`),
     };
-    const plugin: Plugin = {
+    const plugin: InternalPlugin = {
+      kind: "internal",
       name: "standard",
       setup: ({ extend }) =>
         extend(httpRoutes, {
@@ -188,7 +189,8 @@ describe("createAgent", () => {
 
   it("createAgent() starts and stops a custom plugin, and passes it its configuration section", async () => {
     const received: string[] = [];
-    const plugin: Plugin<{ greeting: string }> = {
+    const plugin: InternalPlugin<{ greeting: string }> = {
+      kind: "internal",
       name: "greeter",
       config: { key: "greeter", schema: { parse: (section) => section as { greeting: string } } },
       setup: ({ config, agent }) => ({

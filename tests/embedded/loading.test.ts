@@ -2,20 +2,17 @@
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { loadAutoJoinProviders } from "../../adapters/compose/command-plugins.ts";
-import { createErrorReporter, guardPlugin } from "../../adapters/compose/loading/guard.ts";
-import { loadForCommand } from "../../adapters/compose/loading/loading.ts";
+import { loadForAgent, loadForCommand } from "../../adapters/compose/loading/loading.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
-import type { Lifecycle, PluginContext } from "../../core/plugin/plugin.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
-const real = createRuntime();
+const real = createRuntime({ logSink() {} });
 /** Every time limit is over at once. */
 const hasty: Runtime = { ...real, clock: { ...real.clock, after: (_, fire) => real.clock.after(0, fire) } };
-const echo = '{ name: "echo", config: { schema: { parse: (section) => section } }, setup() {} }';
+const echo = '{ name: "echo", setup() {} }';
 
 function folderWith(files: Readonly<Record<string, string>>) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "plugins-")));
@@ -27,12 +24,14 @@ function folderWith(files: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries(files)) write(name, text);
   return {
     at,
-    /** Resolves with the section of each plugin that the configuration `text` names. */
+    /** Resolves with the `config` of each plugin that the configuration `text` names. */
     async load(text: string, runtime: Runtime = real) {
       const name = text.startsWith("{") ? "agent.json" : "agent.hcl";
       write(name, text);
       const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [at(name)] }, real.host);
-      return (await loadForCommand(plugins, { runtime, others: [] })).map(({ config }) => config);
+      await loadForCommand(plugins, runtime);
+      const modules = await loadForAgent(plugins, { runtime, takenNames: [], ownsProcess: false });
+      return modules.map(({ settings }) => settings.config);
     },
     [Symbol.asyncDispose]: async () => rmSync(folder, { recursive: true }),
   };
@@ -52,19 +51,11 @@ describe("a plugin in the configuration", () => {
   it("the plugin loader reads the same settings from HCL and JSON, and loads a plugin named twice once", async () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}` });
     const section = { one: ["x"], inner: { n: 1 }, many: [{ n: 1 }, { n: 2 }] };
-    const hcl = 'plugins { "./a.mjs" { one = ["x"] inner { n = 1 } } } plugins { "a.mjs" { many { n = 1 } many { n = 2 } } }';
+    const hcl =
+      'plugins { "./a.mjs" { config { one = ["x"] inner { n = 1 } } } } plugins { "a.mjs" { config { many { n = 1 } many { n = 2 } } } }';
     assert.deepEqual(await folder.load(hcl), [section]);
     const more = { ...section, list: [{ n: 1 }] };
-    assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": more } })), [more]);
-  });
-
-  it("loadAutoJoinProviders() rejects a plugin with an async setup()", async () => {
-    await using folder = folderWith({
-      "a.mjs": 'export default { name: "a", async setup() { throw 1 } }',
-      "agent.hcl": 'plugins = ["./a.mjs"]',
-    });
-    const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("agent.hcl")] }, real.host);
-    await assert.rejects(loadAutoJoinProviders(plugins, real, real.logger), /plugin "a": setup must not be async/);
+    assert.deepEqual(await folder.load(JSON.stringify({ plugins: { "./a.mjs": { config: more } } })), [more]);
   });
 
   it("the plugin loader accepts an npm package, CommonJS, and TypeScript in several files", async () => {
@@ -73,24 +64,25 @@ describe("a plugin in the configuration", () => {
       "node_modules/@me/echo/main.js": `export default ${echo}`,
       "old.cjs": `module.exports = ${echo}`,
       "typed.mts": 'import { plugin } from "./part.ts"; export default await Promise.resolve<object>(plugin);',
-      "part.ts": 'import echo from "@me/echo"; enum Kind { A } export const plugin: object = { ...echo, kind: Kind.A };',
+      "part.ts": 'import echo from "@me/echo"; enum Kind { A } export const plugin: object = { ...echo, name: Kind[Kind.A] };',
     });
     for (const module of ["@me/echo", "./old.cjs", "./typed.mts"])
-      assert.deepEqual(await folder.load(`plugins "${module}" { n = 1 }`), [{ n: 1 }], module);
+      assert.deepEqual(await folder.load(`plugins "${module}" { config { n = 1 } }`), [{ n: 1 }], module);
   });
 
-  it("the plugin loader reports a plugin that is missing, hangs on import or has invalid settings", async () => {
+  it("the plugin loader reports a plugin that is missing, hangs on import or has an invalid block", async () => {
     await using folder = folderWith({
       "short.mjs": 'export default { name: "short", discover: () => [] }',
-      "strict.mjs": 'export default { name: "strict", config: { schema: { parse() { throw new Error("no n") } } }, setup() {} }',
       "hangs.ts": "await new Promise(() => {}); export default {}",
     });
     await assert.rejects(folder.load('plugins = ["./hangs.ts"]', hasty), /hangs.ts: timed out after 15 s/);
     await assert.rejects(folder.load('plugins = ["./no.mjs"]'), /"\.\/no.mjs" in .*agent.hcl: there is no file/);
     await assert.rejects(folder.load('plugins = ["@me/none"]'), /no such package is installed/);
     await assert.rejects(folder.load('plugins { "./short.mjs" = 1 }'), /agent.hcl: 'plugins' takes a block/);
-    await assert.rejects(folder.load('plugins "./short.mjs" { n = 1 }'), /"short": it takes no settings, but its block has "n"/);
-    await assert.rejects(folder.load('plugins "./strict.mjs" {}'), /"strict": no n/);
+    await assert.rejects(folder.load('plugins "./short.mjs" { n = 1 }'), /its block has "n".*into config \{ n = … \}/);
+    await assert.rejects(folder.load('plugins "./short.mjs" { token = 1 }'), /token must be a string/);
+    await assert.rejects(folder.load('plugins "./short.mjs" { required = "yes" }'), /required must be true or false/);
+    await assert.rejects(folder.load('plugins "./short.mjs" { config {} config {} }'), /config must be a single block/);
   });
 
   it("the plugin loader evaluates a module that throws on import only once", async () => {
@@ -117,7 +109,7 @@ describe("a plugin in the configuration", () => {
     await using folder = folderWith({ "a.mjs": `export default ${echo}`, "conf/web.hcl": 'plugins = ["../a.mjs"]' });
     const load = async () => {
       const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("conf")] }, real.host);
-      return loadForCommand(plugins, { runtime: real, others: [] });
+      return loadForCommand(plugins, real);
     };
     await refusesEachWritable(["conf/web.hcl", "conf"].map(folder.at), load);
   });
@@ -150,23 +142,27 @@ describe("a plugin in the configuration", () => {
 describe("a faulty plugin", () => {
   it("an agent logs plugins that fail in load, setup, start, hooks or stop by name, and keeps running", async () => {
     const plugin = (name: string, setup: string) =>
-      `import { httpMiddleware, httpRoutes } from "proconsul/http"; import { leaderRoutines } from "proconsul/server"; export default { name: "${name}", setup({ extend, hooks }) { ${setup} } }`;
-    const route = 'extend(httpRoutes, { path: "/v1/half", methods: ["GET"], handle: () => new Response("") });';
+      `import { httpRoutes, internalsOf, leaderRoutines } from "proconsul/unstable";
+      export default { name: "${name}", setup(context) { const { extend, hooks } = internalsOf(context); ${setup} } }`;
+    const route = 'context.addRoute({ path: "/v1/half", handler: () => new Response("") });';
     const cases: readonly (readonly [string, RegExp])[] = [
       ['throw new Error("early")', /could not be loaded.*0.mjs error=early/],
       ["\nexport default {,", /could not be loaded.*1.mjs:2/],
       [plugin("http", ""), /2.mjs.*another plugin is named/],
-      ['export default { name: "a", after: ["none"], setup() {} }', /3.mjs.*must start after/],
+      ['export default { name: "a", after: ["none"], setup() {} }', /3.mjs.*has no "after"/],
       [plugin("b", `${route} throw Object.create(null)`), /failed in setup.*plugin=b .*cannot be shown/],
       [plugin("c", 'extend(httpRoutes, { path: "/v1/c" })'), /failed in setup.*plugin=c .*methods/],
-      [plugin("d", "return Promise.reject(1)"), /plugin=d .*must not be async/],
+      [plugin("d", "return Promise.reject(1)"), /failed in setup: plugin=d /],
       [plugin("e", "return { start() { throw 1 } }"), /failed to start: plugin=e/],
       [plugin("f", "return { async stop() { throw 1 } }"), /failed to stop: plugin=f/],
-      [plugin("g", 'hooks.onNotify("agentStopping", async () => { throw 1 })'), /failed in agentStopping: plugin=g/],
-      [plugin("h", 'hooks.onFilter("registerService", () => {})'), /failed in registerService: plugin=h/],
+      [
+        plugin("g", 'hooks.onNotify("agentStopping", async () => { throw 1 })'),
+        /failed in a listener for agentStopping: plugin=g/,
+      ],
+      [plugin("h", 'hooks.onFilter("registerService", () => {})'), /failed in a filter for registerService: plugin=h/],
       [plugin("i", "extend(leaderRoutines, { start() { throw 1 }, stop() { throw 1 } })"), /leader routine: plugin=i/],
       [plugin("j", "extend(leaderRoutines, { initialize() { throw 1 } })"), /leader routine: plugin=j/],
-      [plugin("k", 'extend(httpMiddleware, { path: "/:k{(}", handler() {} })'), /failed in setup.*plugin=k .*no pattern/],
+      [plugin("k", 'context.addMiddleware({ path: "/:k{(}", handler() {} })'), /failed in setup.*plugin=k .*no pattern/],
     ];
     const files = Object.fromEntries(cases.map(([text], at) => [`${at}.mjs`, text]));
     await using folder = folderWith(files);
@@ -183,24 +179,31 @@ describe("a faulty plugin", () => {
     const otherCopy =
       'class AgentError extends Error { name = "AgentError"; constructor(code, { message }) { super(message); this.code = code } }';
     const filter = 'hooks.onFilter("registerService", () => { throw new AgentError("bad-request", { message: "no owner" }) })';
-    for (const head of ['import { AgentError } from "proconsul/plugin";', otherCopy]) {
-      await using folder = folderWith({ "a.mjs": `${head}\nexport default { name: "a", setup({ hooks }) { ${filter} } }` });
+    for (const head of ['import { AgentError } from "proconsul/unstable";', otherCopy]) {
+      await using folder = folderWith({
+        "a.mjs": `import { internalsOf } from "proconsul/unstable"; ${head}
+        export default { name: "a", setup(context) { internalsOf(context).${filter} } }`,
+      });
       await using agent = await createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] } });
       const response = await agent.fetch("/v1/agent/service/register", { method: "PUT", body: '{"Name":"web"}' });
       assert.deepEqual([response.status, await response.text()], [400, "no owner"]);
     }
   });
 
-  it("a plugin that hangs in start() or stop() times out, and repeated plugin errors are rate-limited", async () => {
-    const log: string[] = [];
-    const report = createErrorReporter(createRuntime({ logSink: (line) => log.push(line) }).logger);
-    const never = () => new Promise<void>(() => {});
-    const plugin = guardPlugin({ name: "slow", setup: () => ({ start: never, stop: never }) }, undefined, report);
-    const lifecycle = plugin.setup({ runtime: hasty } as PluginContext<unknown>) as Required<Lifecycle>;
-    await lifecycle.start();
-    await lifecycle.stop(500);
-    assert.match(log.splice(0).join("\n"), /to start: plugin=slow .*after 5 s"\n.*to stop: plugin=slow .*after 1 s/);
-    for (let count = 0; count < 1024; count++) report("loud", "failed", count);
-    assert.equal(log.length, 15);
+  it("a module that cannot be imported is listed as failed, and stops the agent's start if it is required", async () => {
+    await using folder = folderWith({ "a.mjs": 'throw new Error("early")' });
+    const file = folder.at("a.mjs");
+    await using agent = await createAgent({ listen: "none", config: { plugins: [file] }, log() {} });
+    const { state, lastError } = agent.plugins().find(({ source }) => source === file)!;
+    assert.deepEqual([state, lastError?.message], ["failed", "could not be loaded: early"]);
+
+    const required = createAgent({ listen: "none", config: { plugins: { [file]: { required: true } } }, log() {} });
+    await assert.rejects(required, /The required plugin ".*a.mjs" could not be loaded: early/);
+  });
+
+  it("a module that declares itself required stops the agent's start if its export is malformed", async () => {
+    await using folder = folderWith({ "a.mjs": 'export default { name: "a", required: true, setUp() {} }' });
+    const starting = createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] }, log() {} });
+    await assert.rejects(starting, /The required plugin .* has no "setUp". The nearest is "setup"/);
   });
 });

@@ -1,8 +1,8 @@
 /** Replacing an agent's ports and plugins by their tokens. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Logger } from "proconsul";
 import { createAgent, override, tokens } from "proconsul";
-import type { Logger } from "proconsul/plugin";
 
 test("overriding tokens.logger sends an embedded agent's log to the application's logger", async () => {
   const records: string[] = [];

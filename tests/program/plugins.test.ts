@@ -148,7 +148,8 @@ describe("user-written plugins", () => {
   it("an uncaught error in the agent's own code exits with 1 even when a plugin is loaded", async () => {
     // The signal makes a function of the agent fail with no plugin in its stack.
     const { cwd } = folderWith({
-      "a.mjs": 'export default { name: "a", setup({ agent }) { process.on("SIGUSR2", agent.stats.bind(null)); } }',
+      "a.mjs": `import { internalsOf } from "proconsul/unstable";
+        export default { name: "a", setup(context) { process.on("SIGUSR2", internalsOf(context).agent.stats.bind(null)); } }`,
     });
     const agent = await RunningAgent.start({ args: ["-dev", `-plugin=${cwd}/a.mjs`] });
     agent.signal("SIGUSR2");

@@ -3,7 +3,7 @@ import dnsPacket, { type RecordType } from "dns-packet";
 import { hashSecret } from "../../core/acl/secrets.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
@@ -58,7 +58,8 @@ class Cluster {
 
   async startServer(): Promise<void> {
     const acl = { enabled: this.#setup.token !== undefined, default_policy: "deny", tokens: { initial_management: "root" } };
-    const observer: Plugin = {
+    const observer: InternalPlugin = {
+      kind: "internal",
       name: "observer",
       setup: ({ server }) => {
         this.server = server as ServerContext;

@@ -9,7 +9,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { type Consistency, type ReadMeta, viewStalenessMax } from "../../core/api/store.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
-import type { Plugin } from "../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
@@ -102,7 +102,11 @@ export class ViewCluster {
   async startServer(at: number): Promise<void> {
     const host = this.hosts[at] as SimHost;
     const server = { applied: 0 } as { context: ServerContext; applied: LogIndex };
-    const observer: Plugin = { name: "observer", setup: (context) => this.#observe(server, context.server as ServerContext) };
+    const observer: InternalPlugin = {
+      kind: "internal",
+      name: "observer",
+      setup: (context) => this.#observe(server, context.server as ServerContext),
+    };
     const runtime = { ...host.runtime, compression: { gzip: atOnce(gzipSync), gunzip: atOnce(gunzipSync) } };
     const agent = await startAgent(
       host,

@@ -109,7 +109,7 @@ function configuration({ name, address, datacenter, role }: Member, all: readonl
       enable_token_replication: true,
       tokens: datacenter === "dc1" && role === "server" ? { ...tokens, initial_management: managementSecret } : tokens,
     },
-    plugins: { [join(root, ".build/soak/heap-plugin.mjs")]: { host: address, port: heapPort } },
+    plugins: { [join(root, ".build/soak/heap-plugin.mjs")]: { config: { host: address, port: heapPort } } },
     ...(role === "server" ? ofServer : {}),
   };
 }

@@ -1,7 +1,6 @@
 /**
  * Answers each connection with the size of the agent's heap, because the three runtimes have no
- * inspector in common. An HTTP route would need "proconsul/http", for which the agent loads a
- * compiler that adds 10 MiB to the heap.
+ * inspector in common.
  */
 import { createServer, type ListenOptions } from "node:net";
 import { v8Memory } from "../../adapters/node-api/memory.ts";
@@ -19,7 +18,6 @@ function heapAfterCollection(): number {
 }
 
 export const name = "heap";
-export const config = { schema: { parse: (section: unknown): unknown => section } };
 
 export function setup(context: { readonly config: ListenOptions }): void {
   createServer((socket) => socket.end(String(heapAfterCollection()))).listen({ ...context.config });

@@ -7,7 +7,8 @@ import { RunningAgent, root, type StartOptions, temporaryFolder } from "../suppo
 /** Makes a method of the agent throw, and resolves with the agent's output. */
 async function crash(options: StartOptions): Promise<string> {
   const plugin = join(temporaryFolder(), "a.mjs");
-  const code = 'export default { name: "a", setup({ agent }) { process.on("SIGUSR2", agent.stats.bind(null)); } }';
+  const code = `import { internalsOf } from "proconsul/unstable";
+        export default { name: "a", setup(context) { process.on("SIGUSR2", internalsOf(context).agent.stats.bind(null)); } }`;
   writeFileSync(plugin, code, { mode: 0o644 });
   const agent = await RunningAgent.start({ args: ["-dev", `-plugin=${plugin}`], ...options });
   agent.signal("SIGUSR2");

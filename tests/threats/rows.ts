@@ -1,6 +1,6 @@
 /** Reads every table of a server directly, so that no query or ACL filter can hide a change. */
 import { isDeepStrictEqual } from "node:util";
-import type { Plugin, PluginContext } from "../../core/plugin/plugin.ts";
+import type { InternalContext, InternalPlugin } from "../../core/plugin/plugin.ts";
 
 /** The fields by which the tests tell who owns a row. Each table has some of them. */
 export interface Row {
@@ -28,8 +28,9 @@ const bookkeeping = ["indexes", "changeLog", "changes"];
 
 /** Give `plugin` to a server. */
 export function inspector() {
-  let context: PluginContext<unknown>;
-  const plugin: Plugin = {
+  let context: InternalContext<unknown>;
+  const plugin: InternalPlugin = {
+    kind: "internal",
     name: "inspector",
     setup(given) {
       context = given;

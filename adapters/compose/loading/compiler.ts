@@ -2,9 +2,9 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createJiti } from "jiti/static";
-import * as server from "../../../core/agent/extension.ts";
-import * as plugin from "../../../core/plugin/mod.ts";
-import * as http from "../../../plugins/http/extension.ts";
+import * as client from "../../client/client.ts";
+import * as plugin from "../../plugin/mod.ts";
+import * as unstable from "../../plugin/unstable.ts";
 
 const options = {
   // The cache would lie in the temporary folder, where other users could replace its code.
@@ -13,8 +13,8 @@ const options = {
   // A plugin gets the running program's own modules, so it needs no installation beside it.
   virtualModules: {
     "proconsul/plugin": plugin,
-    "proconsul/http": http,
-    "proconsul/server": server,
+    "proconsul/client": client,
+    "proconsul/unstable": unstable,
   },
 };
 

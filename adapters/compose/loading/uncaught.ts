@@ -4,26 +4,54 @@
  * unknown. The stack tells the two apart. AsyncLocalStorage cannot: a plugin's context would pass
  * to every timer of Raft that one of its writes sets.
  */
-import { dirname } from "node:path";
+import { dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
+import type { Runtime } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import type { ErrorReporter } from "./guard.ts";
+import { ConsulError } from "../../client/errors.ts";
+import { ownerOfClientError } from "../../plugin/plugin-client.ts";
+import { StatusTracker } from "../../plugin/support/status.ts";
+import { filesImportedBy } from "./ownership.ts";
 
-/** `names` has the name of each plugin by its file. It is read at each error. */
-export function catchUncaught(names: ReadonlyMap<string, string>, report: ErrorReporter): void {
+/** Installs the handlers of the process. The `source` of each status is a plugin's main file. */
+export async function catchUncaught(statuses: readonly StatusTracker[], runtime: Runtime): Promise<void> {
   const thisFile = stackFilesOf(new Error("here"))[0] ?? "";
-  const caught = (error: unknown): void => {
+  const plugins = await Promise.all(statuses.map(async (status) => ({ status, owns: await filesImportedBy(status.source) })));
+  const unattributed = new StatusTracker({ name: "", source: "" }, runtime);
+
+  /** A file that several plugins import names none of them. */
+  function ownerOf(files: readonly string[]): StatusTracker | undefined {
+    for (const file of files) {
+      const owners = plugins.filter(({ owns }) => owns(normalize(file)));
+      if (owners.length === 1) return owners[0]?.status;
+    }
+    return undefined;
+  }
+
+  function onUncaught(error: unknown): void {
     const files = stackFilesOf(error);
-    const name = files.map((file) => names.get(file)).find(Boolean);
-    // An AgentError is an expected answer to a call, which a plugin may have forgotten to await.
-    if (name === undefined && files[0] !== undefined && isAgentFile(files[0], thisFile) && !(error instanceof AgentError)) {
+    const owner = ownerOfClientError(error) ?? ownerOf(files);
+    const hasOnlyAgentFrames = files.length > 0 && files.every((file) => isAgentFile(file, thisFile));
+    if (owner === undefined && hasOnlyAgentFrames && !isExpectedRejection(error)) {
       process.stderr.write(`${(error as Error).stack}\n`);
       process.exit(1);
     }
-    report(name ?? [...names.values()].join(" or "), "left an error uncaught", error);
-  };
-  process.on("uncaughtException", caught);
-  process.on("unhandledRejection", caught);
+
+    const onlyPlugin = statuses.length === 1 ? statuses[0] : undefined;
+    unattributed.name = statuses.map(({ name }) => name).join(" or ");
+    (owner ?? onlyPlugin ?? unattributed).reportError("left an error uncaught", error);
+  }
+
+  process.on("uncaughtException", onUncaught);
+  process.on("unhandledRejection", onUncaught);
+}
+
+/**
+ * The agent creates these errors as the result of a call, which a plugin may have forgotten to
+ * await. An AbortError is the reason of an aborted signal.
+ */
+function isExpectedRejection(error: unknown): boolean {
+  return error instanceof AgentError || error instanceof ConsulError || Object(error).name === "AbortError";
 }
 
 /** A stack names the chunks, which share a folder, or with source maps the sources. */

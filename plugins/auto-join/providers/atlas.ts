@@ -6,10 +6,10 @@
 import {
   type AgentApi,
   AgentError,
-  type DiscoveryContext,
   type DiscoveryOptions,
-  type DiscoveryProvider,
   formatAddress,
+  type InternalDiscoveryContext,
+  type InternalDiscoveryProvider,
   infrastructureNamePattern,
   type JsonObject,
   type Millis,
@@ -27,9 +27,9 @@ const renewPauseMin: Millis = 1000;
 const renewPauseMax: Millis = 300_000;
 const retryPauseMax: Millis = 30_000;
 
-const registering = new WeakMap<DiscoveryContext, Promise<unknown>>();
+const registering = new WeakMap<InternalDiscoveryContext, Promise<unknown>>();
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "atlas",
   help: `The agents that are registered at a rendezvous server ("consul rendezvous").
 An agent also registers itself. -atlas-join is short for this entry.`,
@@ -90,7 +90,7 @@ function registrationOf({ config, cluster }: AgentApi, pool: "lan" | "wan"): Jso
 
 async function call(
   options: DiscoveryOptions,
-  { runtime }: DiscoveryContext,
+  { runtime }: InternalDiscoveryContext,
   request: Omit<RendezvousCall, "endpoint" | "token">,
 ): Promise<JsonObject> {
   const env = runtime.host?.env ?? {};

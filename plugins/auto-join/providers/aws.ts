@@ -1,4 +1,4 @@
-import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
+import type { DiscoveryOptions, InternalDiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { type AwsContext, callAction, signedRequest } from "../cloud/aws-api.ts";
 import { awsCredentials } from "../cloud/aws-credentials.ts";
 import { detectRegion } from "../cloud/aws-metadata.ts";
@@ -12,7 +12,7 @@ const instancesPerPage = 500;
 /** The most that DescribeTasks takes. */
 const tasksPerPage = 100;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "aws",
   help: `Finds running EC2 instances or ECS tasks by a tag.
 Credentials come from the keys, the environment, a web identity, ~/.aws, or the machine's role.

@@ -1,4 +1,4 @@
-import type { DiscoveryOptions, DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import type { DiscoveryOptions, InternalDiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { collectFromPages, type FormFields, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
 import { firstEnv, metadataRequestOptions, readText, rethrowWithHint } from "../cloud/environment.ts";
 import { listAt, textAt } from "../cloud/fields.ts";
@@ -8,7 +8,7 @@ import { type FetchContext, linkedPageRequest, type ProviderRequest } from "../r
 /** The version in which Azure documents the interfaces of scale sets. */
 const apiVersion = "2018-10-01";
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "azure",
   help: `Finds Azure's network interfaces by a tag, or those of a scale set in uniform mode.
 Without a secret, it uses a workload identity or the machine's managed identity.

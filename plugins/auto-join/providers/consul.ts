@@ -1,5 +1,5 @@
 /** `provider=consul`: the instances of a service in the catalog of another Consul. */
-import type { DiscoveryOptions, DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
+import type { DiscoveryOptions, InternalDiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
 import { valuesAt } from "../json-path.ts";
 import { parsePort, withPort } from "../port-key.ts";
@@ -9,7 +9,7 @@ import { badResponseError, fetchJson } from "../request.ts";
 const serversService = "consul";
 const instancesMax = 1000;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "consul",
   help: `The instances of a service in the catalog of another Consul.
 

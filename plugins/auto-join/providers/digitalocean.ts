@@ -1,4 +1,4 @@
-import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import type { InternalDiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { collectFromPages, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
 import { firstEnv } from "../cloud/environment.ts";
 import { findByField, listAt, textAt } from "../cloud/fields.ts";
@@ -7,7 +7,7 @@ import { linkedPageRequest } from "../request.ts";
 
 const dropletsPerPage = 200;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "digitalocean",
   help: `Finds the private addresses of DigitalOcean's droplets.
 Needs a token with the scope droplet:read.`,

@@ -1,9 +1,9 @@
 /** `provider=dns`: the A and AAAA records of a name. */
-import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import type { InternalDiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { dnsServerOption, openResolver } from "../resolver.ts";
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "dns",
   help: "All IPv4 and IPv6 addresses of a DNS name.",
   keys: {

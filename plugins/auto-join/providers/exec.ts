@@ -1,8 +1,8 @@
 /** `provider=exec`: a command of the user's own prints the addresses. */
 import {
   AgentError,
-  type DiscoveryProvider,
   emptyBytes,
+  type InternalDiscoveryProvider,
   type Millis,
   type ProcessResult,
   text,
@@ -14,7 +14,7 @@ import { requireCapability } from "../needs.ts";
 const runTimeMax: Millis = 25_000;
 const errorBytesMax = 500;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "exec",
   help: `The addresses that a command of your own prints.
 

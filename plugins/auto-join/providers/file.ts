@@ -1,10 +1,10 @@
 /** `provider=file`: a file lists the addresses, and may change while the agent runs. */
 
-import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import type { InternalDiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { listBytesMax, parseAddressList } from "../address-list.ts";
 import { readBounded } from "../files.ts";
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "file",
   help: `The addresses in a file, which is watched for changes.
 

@@ -1,4 +1,4 @@
-import { type DiscoveryOptions, type DiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
+import { type DiscoveryOptions, type InternalDiscoveryProvider, isObject, type Json } from "../../../core/plugin/mod.ts";
 import {
   collectFromPages,
   type FormFields,
@@ -18,7 +18,7 @@ const projects = "https://compute.googleapis.com/compute/v1/projects";
 const fields = "kind,nextPageToken,items/*/instances(tags,labels,networkInterfaces)";
 const isThrottled = throttleMatcher(403, /rateLimitExceeded/i);
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "gce",
   help: `Finds instances of Google Compute Engine by a network tag, a label, or both.
 Needs compute.instances.list, and compute.zones.list for zone_pattern.`,

@@ -1,4 +1,4 @@
-import type { DiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
+import type { InternalDiscoveryProvider, Json } from "../../../core/plugin/mod.ts";
 import { collectFromPages, fetchPage, type Page, throwConfigError, urlOf } from "../cloud/cloud.ts";
 import { firstEnv } from "../cloud/environment.ts";
 import { jsonValueAtPath, listAt, textAt } from "../cloud/fields.ts";
@@ -6,7 +6,7 @@ import { bearerHeaders } from "../cloud/oauth.ts";
 
 const serversPerPage = 50;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "hetzner",
   help: `Finds running servers of Hetzner Cloud.
 Needs a token that may read.`,

@@ -1,13 +1,13 @@
 /** `provider=http`: a URL answers with JSON that has the addresses somewhere in it. */
 
-import type { DiscoveryProvider } from "../../../core/plugin/mod.ts";
+import type { InternalDiscoveryProvider } from "../../../core/plugin/mod.ts";
 import { credentialOptionKeys, loadAuthHeadersAndTls } from "../access-keys.ts";
 import { valuesAt } from "../json-path.ts";
 import { badResponseError, fetchJson } from "../request.ts";
 
 const redirectsMax = 5;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "http",
   help: `The addresses in the JSON that a URL answers with.
 

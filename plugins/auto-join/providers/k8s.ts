@@ -1,11 +1,11 @@
-import { type DiscoveryProvider, formatAddress, type Json, parseBool } from "../../../core/plugin/mod.ts";
+import { formatAddress, type InternalDiscoveryProvider, type Json, parseBool } from "../../../core/plugin/mod.ts";
 import { collectFromPages, throwConfigError } from "../cloud/cloud.ts";
 import { findByField, listAt, textAt } from "../cloud/fields.ts";
 import { collectionRequest, pageReader } from "../cloud/kubernetes.ts";
 
 const portAnnotation = "consul.hashicorp.com/auto-join-port";
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "k8s",
   help: `Finds pods of Kubernetes that run and are ready.
 A pod's annotation ${portAnnotation} may give a port, by name or number.

@@ -4,12 +4,12 @@ import {
   AgentError,
   type Cancel,
   canonicalDnsName,
-  type DiscoveryContext,
   type DiscoveryOptions,
-  type DiscoveryProvider,
   dnsRecordTypes,
   encodeDnsQuery,
   formatAddress,
+  type InternalDiscoveryContext,
+  type InternalDiscoveryProvider,
   type Millis,
   type NetworkAddress,
   parseBool,
@@ -26,7 +26,7 @@ import { requireCapability } from "../needs.ts";
 /** Shorter than the limit for all providers. */
 const timeoutMax: Millis = 25_000;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "mdns",
   help: `Agents on this LAN or this machine, by multicast DNS. It needs no keys.
 
@@ -64,13 +64,13 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
   },
 };
 
-function selfOf({ agent, pool }: DiscoveryContext): Address | undefined {
+function selfOf({ agent, pool }: InternalDiscoveryContext): Address | undefined {
   const [gossip] = agent?.addresses(`serf_${pool}`) ?? [];
   if (agent === undefined || gossip === undefined || "path" in gossip) return undefined;
   return { host: pool === "lan" ? agent.config.advertiseAddr : agent.config.advertiseAddrWan, port: gossip.port };
 }
 
-function tagsOf({ agent, pool }: DiscoveryContext): StringMap {
+function tagsOf({ agent, pool }: InternalDiscoveryContext): StringMap {
   return pool === "lan" && agent !== undefined ? { pool, dc: agent.config.datacenter } : { pool };
 }
 

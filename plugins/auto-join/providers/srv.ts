@@ -1,5 +1,5 @@
 /** `provider=srv`: hosts and ports from SRV records (RFC 2782). */
-import { AgentError, type DiscoveryOptions, type DiscoveryProvider, mapConcurrently } from "../../../core/plugin/mod.ts";
+import { AgentError, type DiscoveryOptions, type InternalDiscoveryProvider, mapConcurrently } from "../../../core/plugin/mod.ts";
 import { parsePort, withPort } from "../port-key.ts";
 import { dnsServerOption, openResolver } from "../resolver.ts";
 
@@ -8,7 +8,7 @@ const targetAddressesMax = 8;
 /** Two rounds of lookups that get no answer still fit into a provider's time. */
 const lookupsAtOnceMax = 32;
 
-export const provider: DiscoveryProvider = {
+export const provider: InternalDiscoveryProvider = {
   name: "srv",
   help: `Hosts and ports from the DNS SRV records of _SERVICE._PROTO.DOMAIN.
 

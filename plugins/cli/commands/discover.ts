@@ -1,6 +1,6 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
-import type { DiscoveryKey, DiscoveryProvider } from "../../../core/plugin/discovery.ts";
+import type { DiscoveryKey, InternalDiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import { defineCommand, orFail, printLine } from "../command.ts";
 import { joinDiscoveryArguments, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";
@@ -40,7 +40,7 @@ nobody. With the name of a provider alone, prints its keys. Without an argument,
   },
 });
 
-function helpOf({ name, help = "", keys = {} }: DiscoveryProvider): string {
+function helpOf({ name, help = "", keys = {} }: InternalDiscoveryProvider): string {
   const lines = Object.entries(keys).map(([key, declared]) => `  ${key}\n      ${described(declared)}`);
   return [`provider=${name}`, help.trim(), lines.join("\n")].filter(Boolean).join("\n\n");
 }

@@ -12,7 +12,7 @@ Checks configuration files together, as one agent would read them: their syntax,
 its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
 checked. Files that only hold services or checks need the others beside them.
 
-Plugins and their blocks are checked only with -load-plugins, because that runs their code as you. They are not started.`,
+Plugins and their blocks are checked only with -load-plugins, because that runs their code as you. They are set up, but not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
@@ -30,7 +30,7 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
     const builtIn = (await context.builtInPlugins?.()) ?? [];
     const sections = pluginConfigKeys(builtIn);
-    const { warnings, plugins } = await orFail(
+    const config = await orFail(
       "Config validation failed",
       loadConfig({ ...emptySources, files: args, format, sections, validateOnly: true }, context.host).then((config) => {
         checkBootstrapEntries(config.bootstrapEntries);
@@ -38,8 +38,9 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
         return config;
       }),
     );
+    const { warnings, plugins } = config;
     if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
-      await orFail("Config validation failed", context.checkPlugins(plugins));
+      await orFail("Config validation failed", context.checkPlugins(config));
     if (flags.quiet) return 0;
     for (const warning of warnings) printError(context, warning);
     if (!flags["load-plugins"] && plugins.length > 0)

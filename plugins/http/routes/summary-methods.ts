@@ -19,7 +19,7 @@ import type { ReadOptions } from "../../../core/api/store.ts";
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import type { Fields } from "../../../core/codec/fields.ts";
 import { type Encodable, Encoded, encodeListInSteps, encodePieces } from "../../../core/codec/msgpack.ts";
-import type { Plugin, PluginContext } from "../../../core/plugin/plugin.ts";
+import type { InternalContext, InternalPlugin } from "../../../core/plugin/plugin.ts";
 import { inTurns } from "../../../core/time/turns.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { rejected } from "../../../core/types/errors.ts";
@@ -29,9 +29,10 @@ import { healthCountsOf } from "./catalog-overview.ts";
 import { proxyDestinationName } from "./service-summary.ts";
 import { findUpstreamsAndDownstreams, readTopologyInput, type UpstreamsAndDownstreams } from "./service-topology.ts";
 
-type Context = PluginContext<unknown>;
+type Context = InternalContext<unknown>;
 
-export const summaryRpcMethodsPlugin: Plugin = {
+export const summaryRpcMethodsPlugin: InternalPlugin = {
+  kind: "internal",
   name: "summaries",
   setup(context) {
     const inspect = () => permissionsTo.inspect;

@@ -1,7 +1,7 @@
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../../../core/plugin/host.ts";
-import type { ExtensionPoint, Plugin } from "../../../core/plugin/plugin.ts";
+import type { ExtensionPoint, InternalPlugin } from "../../../core/plugin/plugin.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -23,8 +23,9 @@ function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> =
 }
 
 /** A plugin that records in `diary` when it is set up, started and stopped. */
-function diarist(diary: string[], name: string, more: Partial<Plugin> = {}): Plugin {
+function diarist(diary: string[], name: string, more: Partial<InternalPlugin> = {}): InternalPlugin {
   return {
+    kind: "internal",
     name,
     setup: () => {
       diary.push(`${name} set up`);
@@ -48,20 +49,24 @@ describe("the plugin host", () => {
 
   it("PluginHost stops the started plugins and rethrows when one fails to start", async () => {
     const diary: string[] = [];
-    const failing: Plugin = { name: "bad", setup: () => ({ start: () => Promise.reject(new Error("port taken")) }) };
+    const failing: InternalPlugin = {
+      kind: "internal",
+      name: "bad",
+      setup: () => ({ start: () => Promise.reject(new Error("port taken")) }),
+    };
     await assert.rejects(host([diarist(diary, "good"), failing, diarist(diary, "later")]).start(), /port taken/);
     assert.deepEqual(diary, ["good set up", "later set up", "good started", "good stopped"]);
   });
 
   it("PluginHost rejects a plugin that needs a capability that the runtime lacks", () => {
     assert.throws(
-      () => host([{ name: "dns", needs: ["crypto", "datagrams"], setup: () => {} }]),
+      () => host([{ kind: "internal", name: "dns", needs: ["crypto", "datagrams"], setup: () => {} }]),
       /Plugin "dns" needs datagrams, which the runtime "test" does not have/,
     );
   });
 
   it("PluginHost rejects unknown or circular dependencies and duplicate plugin names", () => {
-    const plugin = (name: string, after: string[]): Plugin => ({ name, after, setup: () => {} });
+    const plugin = (name: string, after: string[]): InternalPlugin => ({ kind: "internal", name, after, setup: () => {} });
     assert.throws(() => host([plugin("a", ["b"])]), /"a" must start after "b", which is not among/);
     assert.throws(() => host([plugin("a", ["b"]), plugin("b", ["a"])]), /a after b after a/);
     assert.throws(() => host([plugin("a", []), plugin("a", [])]), /Two plugins are named "a"/);
@@ -69,7 +74,8 @@ describe("the plugin host", () => {
 
   it("PluginHost gives a plugin its configuration section, parsed by the plugin's schema", async () => {
     let given: unknown;
-    const plugin: Plugin<number> = {
+    const plugin: InternalPlugin<number> = {
+      kind: "internal",
       name: "counter",
       config: {
         key: "counter",
@@ -97,17 +103,23 @@ describe("the plugin host", () => {
       },
     };
     const received: string[] = [];
-    const owner: Plugin = {
+    const owner: InternalPlugin = {
+      kind: "internal",
       name: "owner",
       setup: ({ extensions }) => ({ start: async () => void received.push(...extensions(point)) }),
     };
-    await host([owner, { name: "one", setup: ({ extend }) => extend(point, "hello") }]).start();
+    await host([owner, { kind: "internal", name: "one", setup: ({ extend }) => extend(point, "hello") }]).start();
     assert.deepEqual(received, ["hello"]);
-    await assert.rejects(host([{ name: "two", setup: ({ extend }) => extend(point, "") }]).start(), /empty greeting/);
+    await assert.rejects(
+      host([{ kind: "internal", name: "two", setup: ({ extend }) => extend(point, "") }]).start(),
+      /empty greeting/,
+    );
   });
 
   it("PluginHost.addresses returns the listen addresses that plugins announced", async () => {
-    const running = host([{ name: "http", setup: ({ announce }) => announce("http", { host: "127.0.0.1", port: 8500 }) }]);
+    const running = host([
+      { kind: "internal", name: "http", setup: ({ announce }) => announce("http", { host: "127.0.0.1", port: 8500 }) },
+    ]);
     await running.start();
     assert.deepEqual(running.addresses("http"), [{ host: "127.0.0.1", port: 8500 }]);
     assert.deepEqual(running.addresses("dns"), []);

@@ -1,11 +1,11 @@
 /** The extension points of a server, with plugins that are faulty. */
 import { leaderRoutines, type RpcMethod, rpcMethods } from "../../../core/agent/extension.ts";
-import type { Plugin } from "../../../core/plugin/mod.ts";
+import type { InternalPlugin } from "../../../core/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const start = (setup: Plugin["setup"], log: string[] = []) =>
-  createAgent({ listen: "none", plugins: [{ name: "faulty", setup }], log: (line) => log.push(line) });
+const start = (setup: InternalPlugin["setup"], log: string[] = []) =>
+  createAgent({ listen: "none", plugins: [{ kind: "internal", name: "faulty", setup }], log: (line) => log.push(line) });
 
 describe("a server with a faulty plugin", () => {
   it("a server leads, reloads and stops although a plugin's leader routine throws", async () => {
@@ -28,6 +28,6 @@ describe("a server with a faulty plugin", () => {
     const adding = (method: object) =>
       start(({ extend }) => extend(rpcMethods, { handle: async () => null, ...method } as unknown as RpcMethod));
     await assert.rejects(adding({ name: "Own.Method" }), /needs is "open"/);
-    await assert.rejects(adding({ name: "KVS.Get", needs: "open" }), /KVS.Get, which exists/);
+    await assert.rejects(adding({ kind: "internal", name: "KVS.Get", needs: "open" }), /KVS.Get, which exists/);
   });
 });

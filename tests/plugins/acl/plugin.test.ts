@@ -2,7 +2,7 @@
 import { createEmbeddedAgent } from "../../../adapters/compose/embed.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { type RpcMethod, readCall, rpcMethods } from "../../../core/agent/extension.ts";
-import type { Plugin, PluginContext } from "../../../core/plugin/mod.ts";
+import type { InternalContext, InternalPlugin } from "../../../core/plugin/mod.ts";
 import { httpPlugin } from "../../../plugins/http/plugin.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
@@ -10,8 +10,9 @@ import { assert, describe, it } from "../../support/harness.ts";
 
 /** Calls each method of ACL with an unknown token. Returns the error of each, or "" for a reply. */
 async function callAll(config: Record<string, unknown>): Promise<readonly (readonly [RpcMethod, string])[]> {
-  let context!: PluginContext<undefined>;
-  const probe: Plugin = {
+  let context!: InternalContext<undefined>;
+  const probe: InternalPlugin = {
+    kind: "internal",
     name: "probe",
     setup(own) {
       context = own;

@@ -1,7 +1,7 @@
 /** An agent's joins with providers that behave and misbehave, in virtual time. */
 import { ConfiguredJoins } from "../../../core/agent/members/retry-join.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import type { DiscoveryProvider } from "../../../core/plugin/discovery.ts";
+import type { InternalDiscoveryProvider } from "../../../core/plugin/discovery.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
 import { configHost } from "../../core/config/host.ts";
@@ -16,7 +16,7 @@ const server = {
   tags: { role: "consul", dc: "dc1", id: "s", port: "8300" },
 };
 
-async function joining(provider: Omit<DiscoveryProvider, "name">, settings: object = {}, down = new Set<string>()) {
+async function joining(provider: Omit<InternalDiscoveryProvider, "name">, settings: object = {}, down = new Set<string>()) {
   const clock = new VirtualClock();
   const lines: string[] = [];
   const logger: Logger = { log: (_level, message) => void lines.push(message), enabled: () => true, child: () => logger };

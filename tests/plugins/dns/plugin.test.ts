@@ -1,6 +1,6 @@
 /** The DNS plugin on a network in memory: listening, TCP connections and recursors. */
 import dnsPacket from "dns-packet";
-import type { Lifecycle, PluginContext } from "../../../core/plugin/plugin.ts";
+import type { InternalContext, Lifecycle } from "../../../core/plugin/plugin.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
@@ -48,7 +48,7 @@ class Bench {
       extensions: () => [],
       announce: (...listener: unknown[]) => this.announced.push(listener),
     };
-    this.lifecycle = dnsPlugin.setup(context as unknown as PluginContext<undefined>) as Lifecycle;
+    this.lifecycle = dnsPlugin.setup(context as unknown as InternalContext<undefined>) as Lifecycle;
   }
 
   async start(port = 0): Promise<number> {

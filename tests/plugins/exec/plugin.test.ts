@@ -1,5 +1,5 @@
 /** The hook and the extension point that the exec and telemetry plugins use, in a real agent. */
-import { metricSinks, type Plugin } from "../../../core/plugin/mod.ts";
+import { type InternalPlugin, metricSinks } from "../../../core/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitFor } from "../../support/wait-limit.ts";
@@ -17,7 +17,11 @@ describe("an agent's plugins", () => {
 
   it("a plugin receives the agent's metrics through the metricSinks extension point", async () => {
     const names = new Set<string>();
-    const counting: Plugin = { name: "counting", setup: ({ extend }) => extend(metricSinks, (_kind, name) => names.add(name)) };
+    const counting: InternalPlugin = {
+      kind: "internal",
+      name: "counting",
+      setup: ({ extend }) => extend(metricSinks, (_kind, name) => names.add(name)),
+    };
     await using agent = await createAgent({ plugins: [counting] });
     await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" });
     assert.ok(names.has("consul.raft.apply"), [...names].join());

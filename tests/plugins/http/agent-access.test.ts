@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
-import type { Plugin } from "../../../core/plugin/plugin.ts";
+import type { InternalPlugin } from "../../../core/plugin/plugin.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
 import { httpRoutes } from "../../../plugins/http/extension.ts";
 import { apiRoutes } from "../../../plugins/http/routes/all.ts";
@@ -20,7 +20,8 @@ const writesWeb = 'service "web" { policy = "write" }';
 const lines: string[] = [];
 let agent: AgentHandle;
 
-const plugin: Plugin = {
+const plugin: InternalPlugin = {
+  kind: "internal",
   name: "foreign",
   setup({ extend }) {
     extend(httpRoutes, { path: "/v1/silent", methods: [], handle: () => new Response("") });

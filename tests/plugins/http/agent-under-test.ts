@@ -138,6 +138,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     notReadyReason: async () => undefined,
     tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
+    plugins: () => [],
   } satisfies AgentApi & { config: AgentConfig };
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
   const logFollow: LogMonitor = {

@@ -8,8 +8,8 @@ import { compress } from "hono/compress";
 import { cors } from "hono/cors";
 import { streamText } from "hono/streaming";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
-import type { Plugin } from "../../../core/plugin/mod.ts";
-import { honoRoute, httpMiddleware, httpRoutes } from "../../../plugins/http/extension.ts";
+import type { Plugin } from "../../../adapters/plugin/mod.ts";
+import { httpRoutes, internalsOf } from "../../../adapters/plugin/unstable.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -18,7 +18,8 @@ const bodies: string[] = [];
 let onStreamEnded = (): void => {};
 const plugin: Plugin = {
   name: "hono",
-  setup({ extend }) {
+  setup(context) {
+    const { addRoute, addMiddleware } = context;
     const app = new Hono()
       .get("/endless", (c) =>
         streamText(c, async (stream) => {
@@ -28,14 +29,14 @@ const plugin: Plugin = {
         }),
       )
       .get("/*", (c) => c.text(c.req.path));
-    extend(httpRoutes, honoRoute("/v1/app/", app));
-    extend(httpMiddleware, { path: "/v1/kv/closed/*", handler: bearerAuth({ token: "secret" }) });
-    for (const path of ["/v1/agent/*", "/v1/status/*", "/v1/kv/open"]) extend(httpMiddleware, { path, handler: cors() });
-    extend(httpMiddleware, { path: "/v1/agent/self", handler: compress() });
-    extend(httpMiddleware, { path: "/v1/kv/forgotten", handler: async () => {} });
-    extend(httpRoutes, { path: "/v1/acl/login", methods: ["GET"], handle: () => new Response("replaced") });
-    extend(httpMiddleware, { path: "/v1/kv/broken", handler: () => Promise.reject(new Error("broken")) });
-    extend(httpMiddleware, {
+    addRoute({ path: "/v1/app/", handler: app });
+    addMiddleware({ path: "/v1/kv/closed/*", handler: bearerAuth({ token: "secret" }) });
+    for (const path of ["/v1/agent/*", "/v1/status/*", "/v1/kv/open"]) addMiddleware({ path, handler: cors() });
+    addMiddleware({ path: "/v1/agent/self", handler: compress() });
+    addMiddleware({ path: "/v1/kv/forgotten", handler: async () => {} });
+    internalsOf(context).extend(httpRoutes, { path: "/v1/acl/login", methods: ["GET"], handle: () => new Response("replaced") });
+    addMiddleware({ path: "/v1/kv/broken", handler: () => Promise.reject(new Error("broken")) });
+    addMiddleware({
       path: "/v1/kv/signed-in",
       async handler(c, next) {
         c.req.raw.headers.set("X-Consul-Token", managementSecret);
@@ -64,11 +65,12 @@ describe("Hono in a plugin", () => {
     agent = await createAgent({
       config: { ...aclConfig, http_config: { response_headers: { "X-Site": "東京" } } },
       plugins: [plugin],
+      log() {},
     });
   });
   after(() => agent.stop());
 
-  it("honoRoute passes the rest of the path to a Hono app and applies the default route ACLs", async () => {
+  it("addRoute passes the rest of the path to a Hono app and applies the default route ACLs", async () => {
     assert.equal(await (await fetch(`${agent.url}/v1/app/a/b`, { headers: manager })).text(), "/a/b");
     assert.equal((await fetch(`${agent.url}/v1/app/a/b`)).status, 403);
     assert.equal(await statusOf("/v1/app/a%2F..%2Fb"), 400);
@@ -118,7 +120,7 @@ describe("Hono in a plugin", () => {
       assert.match(reply, line);
   });
 
-  it("honoRoute streams a Hono app's response and aborts it when the client disconnects", async () => {
+  it("addRoute streams a Hono app's response and aborts it when the client disconnects", async () => {
     const ended = new Promise<void>((resolve) => (onStreamEnded = resolve));
     const socket = connect(Number(new URL(agent.url ?? "").port), "127.0.0.1");
     socket.write(`GET /v1/app/endless HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: ${managementSecret}\r\n\r\n`);

@@ -1,9 +1,10 @@
-import type { Plugin } from "../../../core/plugin/mod.ts";
+import type { InternalPlugin } from "../../../core/plugin/mod.ts";
 import { httpRoutes, serveQuery } from "../../../plugins/http/extension.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
-const plugin: Plugin = {
+const plugin: InternalPlugin = {
+  kind: "internal",
   name: "flags",
   setup(context) {
     context.extend(httpRoutes, {

@@ -1,7 +1,7 @@
 /** The OpenAPI document is valid, and describes exactly the routes of the agent that serves it. */
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { override, tokens } from "../../../adapters/node/embed.ts";
-import type { Plugin } from "../../../core/plugin/mod.ts";
+import type { InternalPlugin } from "../../../core/plugin/mod.ts";
 import { httpRoutes, type Route, routeTableExtensionPoint } from "../../../plugins/http/internal.ts";
 import { operationGroups } from "../../../plugins/openapi/document.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -9,7 +9,8 @@ import { Contract, type Document, servedDocument } from "../../support/openapi.t
 import { readRows } from "../../support/permission-table.ts";
 
 let routes: readonly Route[] = [];
-const observer: Plugin = {
+const observer: InternalPlugin = {
+  kind: "internal",
   name: "observer",
   setup: ({ extensions }) => ({
     async start() {
@@ -133,7 +134,11 @@ describe("the document of an agent with other plugins", () => {
       { path: "/v1/notes/", methods: ["POST"], needs: { resource: "key", action: "write", name: "notes" }, handle },
       { path: "/v1/status/peers", methods: ["GET"], needs: "inside", handle },
     ];
-    const plugin: Plugin = { name: "own", setup: ({ extend }) => added.forEach((route) => void extend(httpRoutes, route)) };
+    const plugin: InternalPlugin = {
+      kind: "internal",
+      name: "own",
+      setup: ({ extend }) => added.forEach((route) => void extend(httpRoutes, route)),
+    };
     const larger = await servedDocument({ plugins: [plugin] });
     await assertValid(larger);
     const others = [...new Contract(larger).operations].filter(([, { summary }]) => summary === undefined);

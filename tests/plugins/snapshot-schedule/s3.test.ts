@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
-import { CancelSource, utf8 } from "../../../core/plugin/mod.ts";
+import { utf8 } from "../../../core/plugin/mod.ts";
 import { piecesOf, readWhole } from "../../../core/types/bytes.ts";
 import { s3Target } from "../../../plugins/snapshot-schedule/s3.ts";
 import { describeError } from "../../../plugins/snapshot-schedule/s3-errors.ts";
@@ -15,7 +15,7 @@ const keys = {
   secret_access_key: "wJalrXUtnFEMI/K7MDENG",
   session_token: "FwoG/ZXIv+YXdz/EBYa==",
 };
-const cancel = new CancelSource();
+const cancel = new AbortController().signal;
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
 async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders, line: string) => readonly [number, string]) {

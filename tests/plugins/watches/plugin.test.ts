@@ -35,8 +35,13 @@ class Scene {
     const config = { watches, httpAddrs, httpsAddrs: [] } as unknown as AgentConfig;
     this.hooks = createHooks((hook, error) => this.log.push(`${hook}: ${error}`));
     const api: AnyPlugin = {
+      kind: "internal",
       name: "http",
-      setup: (context) => context.extend(inProcessHttpApiPoint, { send: (request) => this.#respond(request) }),
+      setup: (context) =>
+        context.extend(inProcessHttpApiPoint, {
+          send: (request) => this.#respond(request),
+          fetch: () => assert.fail("watches use send"),
+        }),
     };
     this.host = new PluginHost({
       rpc: {} as never,

@@ -1,0 +1,39 @@
+/**
+ * Finds out which plugin a file in a stack trace belongs to. This is an estimate from the text of
+ * the imports. It only decides under which name an error is reported.
+ */
+import { readFile } from "node:fs/promises";
+import { dirname, join, resolve, sep } from "node:path";
+
+const filesMax = 500;
+const importSpecifier = /\b(?:from|import|require)[\s(]*["']([^"'\n]+)["']/g;
+const packageName = /^(?:@[^/]+\/)?[^/]+/;
+
+/** Returns a test for the files that `mainFile` imports, directly or through its other files. */
+export async function filesImportedBy(mainFile: string): Promise<(file: string) => boolean> {
+  const files = new Set([mainFile]);
+  const packageFolders = new Set<string>();
+  let filesRead = 0;
+
+  // A Set also visits the items that are added during the loop.
+  for (const file of files) {
+    const source = await readFile(file, "utf8").catch(() => undefined);
+    if (source === undefined) continue;
+    if (++filesRead > filesMax) break;
+
+    for (const [, specifier = ""] of source.matchAll(importSpecifier)) {
+      if (specifier.startsWith(".")) for (const path of candidatesFor(resolve(dirname(file), specifier))) files.add(path);
+      else if (!specifier.startsWith("proconsul/")) packageFolders.add(folderOfPackage(specifier));
+    }
+  }
+  return (file) => files.has(file) || [...packageFolders].some((folder) => file.includes(folder));
+}
+
+/** TypeScript and CommonJS may leave out the extension, and TypeScript writes ".js" for ".ts". */
+function candidatesFor(path: string): readonly string[] {
+  return [path, path.replace(/js$/, "ts"), `${path}.ts`, `${path}.js`, join(path, "index.ts"), join(path, "index.js")];
+}
+
+function folderOfPackage(specifier: string): string {
+  return join(sep, "node_modules", packageName.exec(specifier)?.[0] ?? specifier, sep);
+}

@@ -1,0 +1,126 @@
+/**
+ * Combines the user's plugins with their blocks in the configuration, for one agent.
+ *
+ * A mistake in the configuration keeps the agent from starting: a missing file, an unsafe one, or
+ * an invalid block. A mistake in a plugin's code only disables that plugin, unless it is required.
+ */
+import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/config/plugins.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
+import type { Runtime } from "../../core/ports/mod.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import { PluginInstance, requiredPluginError, setupTimeout } from "../plugin/instance.ts";
+import { parsePlugin } from "../plugin/parse.ts";
+import type { Plugin } from "../plugin/plugin.ts";
+import { applySchema } from "../plugin/support/schema.ts";
+import { describeThrown, StatusTracker } from "../plugin/support/status.ts";
+import type { LoadedModule } from "./loading/loading.ts";
+
+/** A plugin of the stable interface, or a built-in feature. */
+export type AgentPlugin = Plugin | AnyPlugin;
+
+interface UserPluginsOptions {
+  /** Its logger gets the errors of the plugins. */
+  readonly runtime: Runtime;
+  /** The built-in features, and the plugin objects that the program has passed in. */
+  readonly plugins: readonly AgentPlugin[];
+  /** The blocks of the configuration. Each names one of those objects, or else a module. */
+  readonly entries: readonly PluginEntry[];
+  readonly loadModules: (entries: readonly PluginEntry[], takenNames: readonly string[]) => Promise<readonly LoadedModule[]>;
+  /** Replaces or removes plugins after the modules have been loaded. */
+  readonly applyOverrides?: (plugins: readonly AgentPlugin[]) => readonly AgentPlugin[];
+}
+
+export interface PreparedPlugins {
+  /** All plugins, in the form that the agent runs. */
+  readonly plugins: readonly AnyPlugin[];
+  /** Waits a limited time for the `start` of plugins. Rejects if a required plugin has failed. */
+  waitForStart(which: "required" | "all"): Promise<void>;
+  /** Resolves if the `start` of a required plugin fails, which can happen after that wait. */
+  readonly fatalError: Promise<AgentError>;
+}
+
+export function isInternalPlugin(plugin: unknown): plugin is AnyPlugin {
+  return Object(plugin).kind === "internal";
+}
+
+/** The rule for an item of the option `plugins`. */
+export function parseAgentPlugin(given: unknown): AgentPlugin {
+  return isInternalPlugin(given) ? given : parsePlugin(given);
+}
+
+/** Rejects with `config-invalid`. */
+export async function preparePlugins(options: UserPluginsOptions): Promise<PreparedPlugins> {
+  const { runtime, entries, applyOverrides = (plugins) => plugins } = options;
+  const modules = await loadModules(options);
+  const loadedPlugins = modules.flatMap(({ plugin }) => plugin ?? []);
+  const plugins = applyOverrides([...options.plugins, ...loadedPlugins]).map(parseAgentPlugin);
+
+  let failure: AgentError | undefined;
+  let onFatal: (error: AgentError) => void = () => {};
+  const fatalError = new Promise<AgentError>((resolve) => {
+    onFatal = (error) => {
+      failure ??= error;
+      resolve(error);
+    };
+  });
+
+  const instances: PluginInstance[] = [];
+  for (const plugin of plugins) {
+    if (isInternalPlugin(plugin)) continue;
+    const { name } = plugin;
+    const module = modules.find((each) => each.plugin?.name === name);
+    const settings = module?.settings ?? mergePluginSettings(entries.filter((entry) => entry.module === name));
+    const status = module?.status ?? new StatusTracker({ name, source: "program" }, runtime);
+    status.isRequired = settings.required ?? plugin.required ?? false;
+
+    const config = await parseConfig(plugin, settings, runtime);
+    instances.push(new PluginInstance({ plugin, config, token: settings.token ?? "", status, clock: runtime.clock, onFatal }));
+  }
+
+  const failedModules = modules.filter(({ plugin }) => plugin === undefined).map(statusOnly);
+  return {
+    // The built-in features come first, so that the HTTP API runs when a user's plugin starts.
+    plugins: [...plugins.filter(isInternalPlugin), ...instances, ...failedModules],
+    async waitForStart(which) {
+      const awaited = instances.filter((instance) => which === "all" || instance.status().isRequired);
+      await Promise.all(awaited.map((instance) => instance.waitUntilRunning()));
+      if (failure !== undefined) throw failure;
+    },
+    fatalError,
+  };
+}
+
+async function loadModules(options: UserPluginsOptions): Promise<readonly LoadedModule[]> {
+  const { plugins, entries } = options;
+  const objectNames = plugins.filter((plugin) => !isInternalPlugin(plugin)).map(({ name }) => name);
+  const moduleEntries = entries.filter(({ module }) => !objectNames.includes(module));
+  if (moduleEntries.length === 0) return [];
+
+  const takenNames = plugins.map(({ name }) => name);
+  const modules = await options.loadModules(moduleEntries, takenNames);
+  const missing = modules.find(({ plugin, status }) => plugin === undefined && status.isRequired);
+  if (missing !== undefined) throw requiredPluginError(missing.status);
+  return modules;
+}
+
+async function parseConfig(plugin: Plugin, { config = {} }: PluginSettings, { clock }: Runtime): Promise<unknown> {
+  try {
+    const [firstKey] = Object.keys(config);
+    if (plugin.setup === undefined && firstKey !== undefined)
+      throw new Error(`it takes no settings, but its config has "${firstKey}". The keys of a provider belong in retry_join`);
+
+    // The agent compares its own copy with the files at each reload.
+    const copy = JSON.parse(JSON.stringify(config));
+    return plugin.config === undefined
+      ? copy
+      : await withTimeout(clock, setupTimeout, applySchema(plugin.config, copy, "config"));
+  } catch (cause) {
+    throw new AgentError("config-invalid", { message: `plugin "${plugin.name}": ${describeThrown(cause)}`, cause });
+  }
+}
+
+/** Lets `consul plugin list` show a module that could not be loaded. */
+function statusOnly({ status }: LoadedModule): AnyPlugin {
+  return { kind: "internal", name: status.name, setup() {}, status: () => status.current() };
+}

@@ -1,0 +1,60 @@
+/** `on`: tells a plugin what happens in the agent and in its cluster. */
+import type { Member } from "../../../core/api/cluster.ts";
+import type { HookTypes } from "../../../core/plugin/hooks.ts";
+import { callback, oneOf } from "../../../core/types/rules.ts";
+import type { PluginScope } from "../support/scope.ts";
+
+/** The events of `PluginContext.on`, each with the value that its listeners receive. */
+export interface PluginEvents {
+  /** An agent of this datacenter has joined or come back, or its tags have changed. */
+  memberJoined: ClusterMemberInfo;
+  /** Gossip has declared an agent of this datacenter failed. */
+  memberFailed: ClusterMemberInfo;
+  /** An agent has left this datacenter gracefully. */
+  memberLeft: ClusterMemberInfo;
+  /** The agent has learned of a new leader ("ip:port"), or that there is none. */
+  leaderChanged: { readonly leader: string | undefined };
+  /** An event of `consul event` has arrived, and its filters select this agent. */
+  userEvent: { readonly id: string; readonly name: string; readonly payload: Uint8Array };
+  /** `consul reload` has succeeded. The plugin's own `config` changes only with a restart. */
+  configReloaded: undefined;
+}
+
+/** An agent, as `consul members` lists it. */
+export interface ClusterMemberInfo {
+  /** The name of its node. */
+  readonly name: string;
+  /** The IP address and the port of its gossip. */
+  readonly address: string;
+  readonly port: number;
+  /** Its gossip tags. `role` is "consul" for a server, and "node" for a client agent. */
+  readonly tags: Readonly<Record<string, string>>;
+}
+
+type EventName = keyof PluginEvents;
+
+const copyMember = ({ name, address, port, tags }: Member): ClusterMemberInfo => ({ name, address, port, tags: { ...tags } });
+
+/** Each listener gets a copy, so that it cannot change the agent's state. */
+const converters: { readonly [Name in EventName]: (value: HookTypes["notify"][Name]) => PluginEvents[Name] } = {
+  memberJoined: copyMember,
+  memberFailed: copyMember,
+  memberLeft: copyMember,
+  leaderChanged: ({ leader }) => ({ leader }),
+  userEvent: ({ id, name, payload }) => ({ id, name, payload: new Uint8Array(payload ?? []) }),
+  configReloaded: () => undefined,
+};
+
+export function addListener<Name extends EventName>(
+  { internals, status, stopping }: PluginScope,
+  name: Name,
+  listener: (event: PluginEvents[Name]) => unknown,
+): void {
+  oneOf(...Object.keys(converters))(name, "on: the name of the event");
+  callback(listener, "on: the listener");
+
+  internals.hooks.onNotify(name, (value) => {
+    if (stopping.aborted) return;
+    void status.guard(`failed in a listener for ${name}`, () => listener(converters[name](value)));
+  });
+}

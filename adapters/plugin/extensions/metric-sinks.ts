@@ -1,0 +1,23 @@
+/** `addMetricSink`: passes the agent's measurements to a plugin. */
+import { metricSinks } from "../../../core/plugin/plugin.ts";
+import { callback } from "../../../core/types/rules.ts";
+import type { PluginScope } from "../support/scope.ts";
+
+/** One measurement of the agent that has passed the filters of the block `telemetry`. */
+export interface Metric {
+  readonly kind: "counter" | "gauge" | "sample";
+  /** The full name, such as "consul.raft.apply". */
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The increment of a counter, the value of a gauge, or a sample. Times are in milliseconds. */
+  readonly value: number;
+}
+
+export function addMetricSink({ internals, status }: PluginScope, sink: (metric: Metric) => void): void {
+  callback(sink, "addMetricSink: the sink");
+
+  internals.extend(metricSinks, (kind, name, labels, value) => {
+    if (status.state !== "running") return;
+    void status.guard("failed in a metric sink", () => sink({ kind, name, labels: { ...labels }, value }));
+  });
+}

@@ -1,0 +1,181 @@
+/**
+ * Runs one plugin in one agent. The plugin may throw anything, and may never finish. Modules and
+ * objects both run through this class, so they get the same protection.
+ *
+ *   starting ── setup and start succeed ──► running ── the agent leaves or stops ──► stopped
+ *       └────── one of them fails ────────► failed
+ */
+import type { PluginStatus } from "../../core/api/plugins.ts";
+import { discoveryProviders } from "../../core/plugin/discovery.ts";
+import { createPluginLogger } from "../../core/plugin/logger.ts";
+import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
+import { type Clock, pause } from "../../core/ports/clock.ts";
+import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
+import { withTimeout } from "../../core/time/with-timeout.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { addListener } from "./extensions/events.ts";
+import { guardInternals, internalsKey } from "./extensions/internals.ts";
+import { addMetricSink } from "./extensions/metric-sinks.ts";
+import { addMiddleware } from "./extensions/middleware.ts";
+import { adaptProvider } from "./extensions/providers.ts";
+import { addRoute } from "./extensions/routes.ts";
+import { addSnapshotTarget } from "./extensions/snapshot-targets.ts";
+import { TaskRunner } from "./extensions/tasks.ts";
+import { parseLifecycle } from "./parse.ts";
+import type { Plugin, PluginContext, PluginLifecycle } from "./plugin.ts";
+import { createPluginClient } from "./plugin-client.ts";
+import { stageRegistrations } from "./staging.ts";
+import type { InProcessClient } from "./support/client.ts";
+import type { PluginScope } from "./support/scope.ts";
+import type { StatusTracker } from "./support/status.ts";
+
+export const setupTimeout: Millis = 15_000;
+/** How long a request, or the start of the agent, waits for a plugin's `start`. */
+const startWaitMax: Millis = 5000;
+const stopTimeout: Millis = 3000;
+
+interface PluginInstanceOptions {
+  readonly plugin: Plugin;
+  /** The block `config`, as the plugin's schema has returned it. */
+  readonly config: unknown;
+  readonly token: string;
+  readonly status: StatusTracker;
+  readonly clock: Clock;
+  /** Called if the plugin is required and its `start` fails. The agent must then stop. */
+  readonly onFatal: (error: AgentError) => void;
+}
+
+export class PluginInstance implements InternalPlugin {
+  readonly kind = "internal";
+  readonly name: string;
+  readonly #options: PluginInstanceOptions;
+  readonly #status: StatusTracker;
+  readonly #tasks: TaskRunner[] = [];
+  /** Aborted when the state is no longer "starting". */
+  readonly #starting = new CancelSource();
+  readonly #stopping = new CancelSource();
+  #isInSetup = true;
+  #connection: InProcessClient | undefined;
+  /** Set when `start` is called, so that `stop` is never called without it. */
+  #startedLifecycle: PluginLifecycle | undefined;
+  #stopped: Promise<void> | undefined;
+
+  constructor(options: PluginInstanceOptions) {
+    this.name = options.plugin.name;
+    this.#options = options;
+    this.#status = options.status;
+  }
+
+  status(): PluginStatus {
+    return this.#status.current();
+  }
+
+  /** Resolves with whether the plugin is running. Waits a limited time for one that is starting. */
+  async waitUntilRunning(): Promise<boolean> {
+    if (this.#status.state === "starting") await pause(this.#options.clock, startWaitMax, this.#starting);
+    return this.#status.state === "running";
+  }
+
+  /** Rejects only if the plugin is required. */
+  async setup(agentInternals: InternalContext<undefined>): Promise<Lifecycle> {
+    const { plugin, token, clock } = this.#options;
+    const status = this.#status;
+    const { internals, commit, discard } = stageRegistrations(agentInternals);
+    const scope: PluginScope = { internals, status, stopping: this.#stopping, waitUntilRunning: () => this.waitUntilRunning() };
+    this.#connection = createPluginClient(scope, token, () => this.#isInSetup);
+
+    try {
+      for (const provider of plugin.providers ?? []) internals.extend(discoveryProviders, adaptProvider(provider, status));
+      const result = plugin.setup?.(this.#createContext(scope, this.#connection));
+      const lifecycle = parseLifecycle(await withTimeout(clock, setupTimeout, Promise.resolve(result)));
+      commit();
+      return {
+        // The agent must not wait: `start` may need the servers that the agent has yet to join.
+        start: async () => void this.#start(lifecycle),
+        drain: () => this.#stop(),
+      };
+    } catch (error) {
+      discard();
+      status.fail("failed in setup", error);
+      await this.#stop();
+      if (status.isRequired) throw requiredPluginError(status);
+      return {};
+    } finally {
+      this.#isInSetup = false;
+    }
+  }
+
+  #createContext(scope: PluginScope, { client }: InProcessClient): PluginContext {
+    const { agent, logger } = scope.internals;
+    const { nodeName, advertiseAddr, datacenter, server } = agent.config;
+    const stopping = new AbortController();
+    abortWith(this.#stopping, stopping);
+
+    const duringSetup = (): PluginScope => {
+      if (this.#isInSetup) return scope;
+      throw new Error("A plugin can add extensions and listeners only during its setup");
+    };
+
+    const context: PluginContext = {
+      config: this.#options.config,
+      consul: client,
+      logger: createPluginLogger(logger),
+      node: { id: agent.nodeId, name: nodeName, address: advertiseAddr, datacenter, isServer: server },
+      signal: stopping.signal,
+      addRoute: (route) => addRoute(duringSetup(), route),
+      addMiddleware: (middleware) => addMiddleware(duringSetup(), middleware),
+      addTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "task")),
+      addLeaderTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "leader task")),
+      addSnapshotTarget: (provider) => addSnapshotTarget(duringSetup(), provider),
+      addMetricSink: (sink) => addMetricSink(duringSetup(), sink),
+      on: (name, listener) => addListener(duringSetup(), name, listener),
+    };
+    return Object.defineProperty(context, internalsKey, { value: guardInternals(scope) });
+  }
+
+  async #start(lifecycle: PluginLifecycle): Promise<void> {
+    const status = this.#status;
+    if (this.#stopping.aborted) return;
+    this.#startedLifecycle = lifecycle;
+    try {
+      await lifecycle.start?.();
+    } catch (error) {
+      // Stopping the plugin makes the pending calls of `start` reject.
+      if (this.#stopping.aborted) return;
+      status.fail("failed to start", error);
+      if (status.isRequired) this.#options.onFatal(requiredPluginError(status));
+      return this.#stop();
+    }
+
+    if (this.#stopping.aborted) return;
+    status.state = "running";
+    this.#starting.abort();
+    for (const task of this.#tasks) task.start();
+  }
+
+  #stop(): Promise<void> {
+    this.#stopped ??= this.#shutDown();
+    return this.#stopped;
+  }
+
+  async #shutDown(): Promise<void> {
+    const status = this.#status;
+    if (status.state !== "failed") status.state = "stopped";
+    this.#starting.abort();
+    this.#stopping.abort();
+
+    // Watches and locks end first, because `stop` may wait for the loops that use them.
+    await Promise.all([...this.#tasks.map((task) => task.stop()), this.#connection?.client.close()]);
+    await status.guard("failed to stop", () =>
+      withTimeout(this.#options.clock, stopTimeout, Promise.resolve(this.#startedLifecycle?.stop?.())),
+    );
+    await this.#connection?.disconnect();
+  }
+}
+
+/** The error with which the agent exits after a required plugin has failed. */
+export function requiredPluginError(status: StatusTracker): AgentError {
+  const { name, lastError } = status.current();
+  return new AgentError("config-invalid", { message: `The required plugin "${name}" ${lastError?.message}` });
+}

@@ -1,0 +1,38 @@
+/**
+ * `proconsul/plugin`: the stable interface for plugins. Start with {@link definePlugin} and
+ * {@link PluginContext}. A plugin in plain JavaScript does not have to import anything.
+ */
+
+// Plugins and their context.
+
+export type { PluginLogger } from "../../core/plugin/logger.ts";
+export { definePlugin, type LocalNode, type Plugin, type PluginContext, type PluginLifecycle } from "./plugin.ts";
+
+// Configuration.
+
+export { parseDuration } from "./duration.ts";
+export type { Schema, StandardSchema } from "./support/schema.ts";
+
+// The client.
+
+export type { Client } from "../client/create.ts";
+export { ConsulError } from "../client/errors.ts";
+
+// HTTP routes and middleware.
+
+export type { PluginMiddleware } from "./extensions/middleware.ts";
+export type { PluginRoute, RouteContext, RouteHandler, RoutePermission } from "./extensions/routes.ts";
+
+// Background tasks, events and metrics.
+
+export type { ClusterMemberInfo, PluginEvents } from "./extensions/events.ts";
+export type { Metric } from "./extensions/metric-sinks.ts";
+export type { Task } from "./extensions/tasks.ts";
+
+// Providers for auto-join.
+
+export type { DiscoveryContext, DiscoveryKey, DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
+
+// Targets for scheduled snapshots.
+
+export type { SnapshotTarget, SnapshotTargetProvider } from "../../core/plugin/server.ts";

@@ -1,0 +1,55 @@
+/** Checks the shape of a plugin, which may come from plain JavaScript. */
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import { boolean, callback, listOf, nonEmpty, type Rules, rule } from "../../core/types/rules.ts";
+import type { Plugin, PluginLifecycle } from "./plugin.ts";
+import { parseFields } from "./support/arguments.ts";
+import { schemaRule } from "./support/schema.ts";
+
+const providerRule = rule<DiscoveryProvider>(
+  "an object with a name and a function discover",
+  (given) => typeof given?.name === "string" && given.name !== "" && typeof given.discover === "function",
+);
+
+const pluginRules: Rules<Plugin> = {
+  name: nonEmpty,
+  config: schemaRule,
+  required: boolean,
+  providers: listOf(providerRule),
+  setup: callback,
+};
+
+/**
+ * Accepts a {@link Plugin}, and the short form `{ name, discover }` of a plugin that has only one
+ * auto-join provider. Throws a TypeError for anything else.
+ */
+export function parsePlugin(given: unknown): Plugin {
+  const fields: Partial<Plugin & DiscoveryProvider & PluginLifecycle> = Object(given);
+  if (typeof given !== "object" || typeof fields.name !== "string")
+    throw new TypeError(
+      "A plugin is either { name, discover() {…} } or { name, setup() {…} }, and the default export of its module",
+    );
+
+  const label = `plugin "${fields.name}"`;
+  if (fields.discover !== undefined) {
+    if (fields.setup !== undefined) throw new TypeError(`${label} has both setup and discover. Move discover into providers`);
+    return { name: fields.name, providers: [providerRule(given, label)] };
+  }
+
+  if (Object.hasOwn(fields, "start") || Object.hasOwn(fields, "stop"))
+    throw new TypeError(`${label} must return { start, stop } from its setup, instead of having them itself`);
+  parseFields(pluginRules, ["name"], given, label);
+  return given as Plugin;
+}
+
+/** Checks the result of `setup`. Throws a TypeError. */
+export function parseLifecycle(result: unknown): PluginLifecycle {
+  if (result === undefined) return {};
+  if (typeof result !== "object" || result === null) throw new TypeError("setup must return nothing, or { start, stop }");
+
+  const lifecycle: PluginLifecycle = result;
+  // An instance of a class has further members, but in an object literal they are misspellings.
+  const isLiteral = Object.getPrototypeOf(result) === Object.prototype;
+  const members = isLiteral ? lifecycle : { start: lifecycle.start, stop: lifecycle.stop };
+  parseFields<PluginLifecycle>({ start: callback, stop: callback }, [], members, "the result of setup");
+  return lifecycle;
+}

@@ -1,0 +1,158 @@
+/**
+ * The stable interface for plugins. docs/guides/plugins.md is its guide.
+ *
+ * This folder adapts it to the internal interface (core/plugin), which built-in features use:
+ *
+ *   mod.ts, unstable.ts   the entry points `proconsul/plugin` and `proconsul/unstable`
+ *   parse.ts              checks the shape of a plugin
+ *   instance.ts           runs one plugin in one agent, and contains its failures
+ *   plugin-client.ts      the client in a plugin's context
+ *   extensions/           one file for each extension point, with its public types
+ *   support/              the parts that extension points share
+ */
+import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import type { PluginLogger } from "../../core/plugin/logger.ts";
+import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
+import type { Client } from "../client/create.ts";
+import type { PluginEvents } from "./extensions/events.ts";
+import type { Metric } from "./extensions/metric-sinks.ts";
+import type { PluginMiddleware } from "./extensions/middleware.ts";
+import type { PluginRoute } from "./extensions/routes.ts";
+import type { Task } from "./extensions/tasks.ts";
+import type { Schema } from "./support/schema.ts";
+
+/**
+ * An extension of the agent: the default export of a module, or an item of `plugins` in
+ * `createAgent`. `Config` is the type that its schema produces.
+ */
+export interface Plugin<Config = unknown> {
+  /** Identifies the plugin in the log and in `consul plugin list`. It must be unique. */
+  readonly name: string;
+  /**
+   * Validates the plugin's `config` block. If the block is invalid, the agent does not start.
+   * Without a schema, `setup` receives the block unchecked.
+   */
+  readonly config?: Schema<Config>;
+  /**
+   * Whether the agent exits if `setup` or `start` fails. `required` in the agent's configuration
+   * overrides this, and also covers a module that cannot be imported. Default: false.
+   */
+  readonly required?: boolean;
+  /** Providers for auto-join. They also work in `consul discover`, where `setup` is not called. */
+  readonly providers?: readonly DiscoveryProvider[];
+  /**
+   * Registers the plugin's extensions. It is called before the agent starts, and by
+   * `consul validate -load-plugins`, so open connections in `start` instead. If it throws or takes
+   * more than 15 s, none of the extensions is added.
+   */
+  setup?(context: PluginContext<Config>): PluginLifecycle | void | Promise<PluginLifecycle | void>;
+}
+
+/** The optional result of `Plugin.setup`. */
+export interface PluginLifecycle {
+  /**
+   * Called once when the agent is up. The plugin's routes and tasks wait for it, but the agent does
+   * not. If it throws, the plugin is marked as failed and is stopped.
+   */
+  start?(): unknown;
+  /**
+   * Called once after the plugin's tasks, watches and locks have ended, even if `start` has failed
+   * or not finished. `consul` can still read and write. The agent waits at most 3 s.
+   */
+  stop?(): unknown;
+}
+
+/**
+ * The argument of `Plugin.setup`. Its members can be destructured. The functions may be called only
+ * during `setup`, and throw if an argument is wrong.
+ */
+export interface PluginContext<Config = unknown> {
+  /** The plugin's `config` block, as its schema has returned it. A missing block counts as `{}`. */
+  readonly config: Config;
+  /**
+   * The client of `proconsul/client`, connected to this agent in process. It uses the `token` of
+   * the plugin's block, or else the agent's default token. It works from `start` on, and calls in
+   * `start` wait until the agent has found a leader. Its watches, locks and registrations end when
+   * the plugin stops.
+   */
+  readonly consul: Client;
+  readonly logger: PluginLogger;
+  /** The node of the agent in which the plugin runs. */
+  readonly node: LocalNode;
+  /** Aborted when the plugin begins to stop. */
+  readonly signal: AbortSignal;
+
+  /**
+   * Adds a route to the HTTP API.
+   *
+   * @throws If the agent or another plugin already serves the path.
+   * @example
+   * addRoute({ path: "/v1/hello", handler: () => Response.json({ hello: "world" }) });
+   */
+  addRoute(route: PluginRoute): void;
+  /**
+   * Puts middleware in front of the HTTP API. Middleware runs in the order in which it was added.
+   *
+   * @example
+   * addMiddleware({ path: "/v1/kv/*", handler: cors({ origin: "https://example.com" }) });
+   */
+  addMiddleware(middleware: PluginMiddleware): void;
+  /**
+   * Runs `task` in the background, from the end of `start` until the plugin stops.
+   *
+   * @example
+   * addTask(async ({ signal }) => {
+   *   for await (const entry of consul.kv.watch("mode", { signal })) logger.info(`${entry?.text}`);
+   * });
+   */
+  addTask(task: Task): void;
+  /**
+   * Runs `task` whenever this agent is the Raft leader. Its signal is aborted when the agent loses
+   * the leadership. A leader that is cut off notices that only after a few seconds, so two servers
+   * can briefly run the task at once. Use `consul.lock` if that must never happen.
+   */
+  addLeaderTask(task: Task): void;
+  /** Stores the scheduled snapshots whose `path` has the provider's URL scheme. */
+  addSnapshotTarget(provider: SnapshotTargetProvider): void;
+  /**
+   * Calls `sink` with every measurement while the plugin runs. That can be many thousand times per
+   * second, so only collect values there, and send them from a task.
+   */
+  addMetricSink(sink: (metric: Metric) => void): void;
+  /**
+   * Calls `listener` for each event until the plugin stops. The first events can arrive before
+   * `start`. The listener may be async; the agent records its errors, and does not wait for it.
+   *
+   * @example
+   * on("memberFailed", ({ name }) => logger.warn("A node has failed", { name }));
+   */
+  on<Name extends keyof PluginEvents>(name: Name, listener: (event: PluginEvents[Name]) => unknown): void;
+}
+
+/** The identity of the agent in which a plugin runs. */
+export interface LocalNode {
+  /** The node's UUID. */
+  readonly id: string;
+  readonly name: string;
+  /** The IP address that the agent advertises. */
+  readonly address: string;
+  readonly datacenter: string;
+  /** False for a client agent. */
+  readonly isServer: boolean;
+}
+
+/**
+ * Returns `plugin` unchanged, and lets TypeScript and editors infer the types of its context.
+ *
+ * @example
+ * export default definePlugin({
+ *   name: "greeter",
+ *   config: z.strictObject({ greeting: z.string().default("Hello") }),
+ *   setup({ config, addRoute }) {
+ *     addRoute({ path: "/v1/greeting", handler: () => new Response(config.greeting) });
+ *   },
+ * });
+ */
+export function definePlugin<Config = Readonly<Record<string, unknown>>>(plugin: Plugin<Config>): Plugin<Config> {
+  return plugin;
+}

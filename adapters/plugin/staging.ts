@@ -1,0 +1,48 @@
+/** Holds a plugin's registrations back during its `setup`, so that a failure leaves none. */
+import type { ExtensionPoint, InternalContext } from "../../core/plugin/plugin.ts";
+
+interface StagedRegistrations {
+  readonly internals: InternalContext<unknown>;
+  /** Applies the registrations so far, and lets later ones pass. */
+  commit(): void;
+  /** Drops the registrations so far, and all later ones. */
+  discard(): void;
+}
+
+export function stageRegistrations(target: InternalContext<unknown>): StagedRegistrations {
+  let state: "staging" | "committed" | "discarded" = "staging";
+  const registrations: (() => void)[] = [];
+  const stagedExtensions: { readonly point: string; readonly extension: unknown }[] = [];
+
+  function register(apply: () => void): void {
+    if (state === "staging") registrations.push(apply);
+    if (state === "committed") apply();
+  }
+
+  return {
+    internals: {
+      ...target,
+      hooks: {
+        ...target.hooks,
+        onNotify: (name, listener) => register(() => target.hooks.onNotify(name, listener)),
+        onFilter: (name, change) => register(() => target.hooks.onFilter(name, change)),
+      },
+      extend(point, extension) {
+        point.check?.(extension);
+        if (state === "staging") stagedExtensions.push({ point: point.name, extension });
+        register(() => target.extend(point, extension));
+      },
+      extensions<Extension>(point: ExtensionPoint<Extension>) {
+        const staged = state === "staging" ? stagedExtensions.filter((each) => each.point === point.name) : [];
+        return [...target.extensions(point), ...staged.map(({ extension }) => extension as Extension)];
+      },
+    },
+    commit() {
+      state = "committed";
+      for (const apply of registrations) apply();
+    },
+    discard() {
+      state = "discarded";
+    },
+  };
+}

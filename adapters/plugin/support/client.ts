@@ -1,0 +1,81 @@
+/**
+ * The typed client, connected to an agent in the same process. Its requests take the same path as
+ * those from a socket, so they get the same validation and the same ACL checks.
+ */
+import type { InternalContext } from "../../../core/plugin/plugin.ts";
+import type { Address } from "../../../core/ports/mod.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
+import { type Client, createClientParts } from "../../client/create.ts";
+import { ConsulError } from "../../client/errors.ts";
+import type { Interceptor } from "../../client/transport.ts";
+
+/** The time that a client has to release its locks and to deregister its services. */
+const clientCloseTimeout: Millis = 2000;
+
+interface InProcessClientOptions {
+  /** With "", the agent uses its default token. */
+  readonly token: string;
+  /** The address of the HTTP client on whose behalf the requests are made, if there is one. */
+  readonly from?: Address;
+  readonly onError: (error: Error) => void;
+  readonly intercept?: Interceptor;
+  /** Tells whether the client now has a watch, a lock or a registration. */
+  readonly onActiveChange?: (isActive: boolean) => void;
+}
+
+export interface InProcessClient {
+  readonly client: Client;
+  /** Closes the client, and makes all later calls reject with "closed". */
+  disconnect(): Promise<void>;
+}
+
+export function createInProcessClient(
+  agent: Pick<InternalContext<unknown>, "extensions">,
+  { token, from, onError, onActiveChange, intercept = (send) => send() }: InProcessClientOptions,
+): InProcessClient {
+  let isConnected = true;
+
+  const fetch = (url: string, { method, headers, body, signal }: RequestInit): Promise<Response> => {
+    if (!isConnected) throw disconnectedError();
+    const [api] = agent.extensions(inProcessHttpApiPoint);
+    if (api === undefined) throw new ConsulError("invalid", 'The client needs the plugin "http", which this agent lacks');
+    return api.fetch(new Request(url, { method, headers, body, signal } as RequestInit), from);
+  };
+
+  // With an address, the client ignores the CONSUL_HTTP_* variables of the agent's environment.
+  const options = {
+    address: "http://agent",
+    token,
+    fetch,
+    intercept,
+    onError,
+    shutdownDelay: 0,
+    shutdownTimeout: clientCloseTimeout,
+  };
+  const { client } = createClientParts(options, ({ participants }) => onActiveChange?.(participants.size > 0));
+
+  return {
+    client: { ...client, lock: (key, work, options) => handledIfClosed(client.lock(key, work, options)) },
+    async disconnect() {
+      await client.close();
+      isConnected = false;
+    },
+  };
+}
+
+export function disconnectedError(): ConsulError {
+  return new ConsulError("closed", "The client is closed, because its plugin, request or agent has ended");
+}
+
+/**
+ * A lock that is held in the background rejects when the agent closes the client. That is no
+ * mistake of its holder, so it must not exit the process as an unhandled rejection.
+ */
+function handledIfClosed<Result>(lock: Promise<Result>): Promise<Result> {
+  const result: Promise<Result> = lock.catch((error: unknown) => {
+    if (error instanceof ConsulError && error.code === "closed") result.catch(() => {});
+    throw error;
+  });
+  return result;
+}

@@ -1,0 +1,17 @@
+import type { InternalContext } from "../../../core/plugin/plugin.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import type { StatusTracker } from "./status.ts";
+
+/** All that an extension point needs to know about the plugin that extends it. */
+export interface PluginScope {
+  /**
+   * The agent's internals. `extend` takes effect only when `setup` has succeeded, but `extensions`
+   * already includes the plugin's own additions.
+   */
+  readonly internals: InternalContext<unknown>;
+  readonly status: StatusTracker;
+  /** Aborted when the plugin begins to stop, and when its `setup` or `start` has failed. */
+  readonly stopping: Cancel;
+  /** Resolves with whether the plugin is running. Waits up to 5 s for one that is starting. */
+  waitUntilRunning(): Promise<boolean>;
+}

@@ -1,0 +1,84 @@
+/** Records the state and the errors of one plugin, and logs those errors. */
+import type { PluginState, PluginStatus } from "../../../core/api/plugins.ts";
+import type { Runtime } from "../../../core/ports/mod.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { oneLine } from "../../../core/types/one-line.ts";
+
+const errorLengthMax = 1000;
+/** After this many errors with the same reason, only the 16th, the 32nd and so on are logged. */
+const errorsLoggedInFull = 8;
+
+export class StatusTracker {
+  /** The path of the module, until the module has been loaded. */
+  name: string;
+  state: PluginState = "starting";
+  isRequired = false;
+  readonly source: string;
+  readonly #runtime: Pick<Runtime, "clock" | "logger">;
+  readonly #countsByReason = new Map<string, number>();
+  #errorCount = 0;
+  #lastError: PluginStatus["lastError"];
+
+  constructor({ name, source }: Pick<PluginStatus, "name" | "source">, runtime: Pick<Runtime, "clock" | "logger">) {
+    this.name = name;
+    this.source = source;
+    this.#runtime = runtime;
+  }
+
+  /**
+   * `reason` continues the sentence "Plugin …", as in "failed to start". Errors are counted by
+   * their reason, so it must not contain text that a client chooses.
+   */
+  reportError(reason: string, error: unknown): void {
+    const { logger } = this.#runtime;
+    const description = describeThrown(error);
+    this.recordError(reason, description);
+
+    const times = (this.#countsByReason.get(reason) ?? 0) + 1;
+    this.#countsByReason.set(reason, times);
+    const shouldLog = times <= errorsLoggedInFull || Number.isInteger(Math.log2(times));
+    if (!shouldLog) return;
+    logger
+      .child("agent")
+      .log("error", `Plugin ${reason}`, { plugin: this.name, error: description, ...(times > 1 && { times }) });
+  }
+
+  /** Like {@link reportError}, for an error that has already been logged. */
+  recordError(reason: string, description: string): void {
+    this.#errorCount++;
+    // Later errors of a failed plugin are consequences, which must not hide the cause.
+    if (this.state === "failed") return;
+    this.#lastError = { message: `${reason}: ${description}`, time: this.#runtime.clock.wall() };
+  }
+
+  /** Reports an error after which the plugin cannot run. */
+  fail(reason: string, error: unknown): void {
+    this.reportError(reason, error);
+    this.state = "failed";
+  }
+
+  /** Calls `work` at once, and reports its error. Never throws or rejects. */
+  async guard(reason: string, work: () => unknown): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      this.reportError(reason, error);
+    }
+  }
+
+  current(): PluginStatus {
+    const { name, source, state, isRequired } = this;
+    return { name, source, state, isRequired, errorCount: this.#errorCount, lastError: this.#lastError };
+  }
+}
+
+/** Returns one line of limited length for any value that was thrown. */
+export function describeThrown(error: unknown): string {
+  try {
+    // `fetch` rejects with "fetch failed", and has the reason only in the cause.
+    const cause = error instanceof TypeError && error.cause !== undefined ? `: ${messageOf(error.cause)}` : "";
+    return oneLine(messageOf(error) + cause, errorLengthMax);
+  } catch {
+    return "it threw a value that cannot be shown";
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * `proconsul/unstable`: the internals that built-in features use, such as the store with its log
+ * commands, RPC methods and the ports of the runtime.
+ *
+ * Any release may change or remove any of this. Pin the exact version of Proconsul if you use it.
+ */
+import type { InternalContext } from "../../core/plugin/plugin.ts";
+import { internalsKey } from "./extensions/internals.ts";
+import type { PluginContext } from "./plugin.ts";
+
+export * from "../../core/agent/extension.ts";
+export * from "../../core/plugin/mod.ts";
+export * from "../../plugins/http/extension.ts";
+
+/**
+ * Returns the agent's internals. They do not use the plugin's token, and some check no ACLs.
+ *
+ * @param context The argument of the plugin's `setup`.
+ * @example
+ * const { agent, rpc, server, runtime, hooks, extend } = internalsOf(context);
+ */
+export function internalsOf(context: PluginContext): InternalContext<unknown> {
+  const internals = Object(context)[internalsKey];
+  if (internals === undefined) throw new TypeError("internalsOf takes the whole argument of setup");
+  return internals;
+}

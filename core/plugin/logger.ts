@@ -1,0 +1,43 @@
+/** The logger of the stable plugin interface. */
+import type { Logger, LogLevel } from "../ports/telemetry.ts";
+import { isError, messageOf } from "../types/errors.ts";
+import { typeOf } from "../types/rules.ts";
+
+/** Values that are appended to a log message as `key=value`. */
+export type LogFields = Readonly<Record<string, unknown>>;
+
+/**
+ * Writes to the agent's log, under the plugin's name. Messages below the agent's `log_level` are
+ * dropped.
+ *
+ * @example
+ * logger.info("Synced the inventory", { hosts: 12 });
+ */
+export interface PluginLogger {
+  debug(message: string, fields?: LogFields): void;
+  info(message: string, fields?: LogFields): void;
+  warn(message: string, fields?: LogFields): void;
+  error(message: string, fields?: LogFields): void;
+  /** Logs at a level that is chosen at run time. */
+  log(level: LogLevel, message: string, fields?: LogFields): void;
+}
+
+export function createPluginLogger(logger: Logger): PluginLogger & Logger {
+  // JavaScript callers pass what `console.log` accepts, such as an error in either position.
+  const log: PluginLogger["log"] = (level, message, fields) => logger.log(level, String(message), toFields(fields));
+  return {
+    debug: (message, fields) => log("debug", message, fields),
+    info: (message, fields) => log("info", message, fields),
+    warn: (message, fields) => log("warn", message, fields),
+    error: (message, fields) => log("error", message, fields),
+    log,
+    enabled: (level) => logger.enabled(level),
+    child: (name) => logger.child(name),
+  };
+}
+
+function toFields(given: unknown): LogFields | undefined {
+  if (given === undefined) return undefined;
+  if (isError(given)) return { error: messageOf(given) };
+  return typeOf(given) === "Object" ? (given as LogFields) : { value: given };
+}
