@@ -48,6 +48,7 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     processes: runtime.processes,
     builtInPlugins: async () => (await import("./presets.ts")).fullPlugins,
     checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime),
+    pluginCommands: async (modules, warn) => (await import("./plugin-commands.ts")).loadPluginCommands(runtime, modules, warn),
     discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
     runAgent: async ({ flags }) => {
       const [{ runAgent }, { fullPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);

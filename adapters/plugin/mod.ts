@@ -29,6 +29,10 @@ export type { ClusterMemberInfo, PluginEvents } from "./extensions/events.ts";
 export type { Metric } from "./extensions/metric-sinks.ts";
 export type { Task } from "./extensions/tasks.ts";
 
+// Commands.
+
+export { type CommandContext, type CommandFlag, type CommandFlags, defineCommand, type PluginCommand } from "./extensions/commands.ts";
+
 // Providers for auto-join.
 
 export type { DiscoveryContext, DiscoveryKey, DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";

@@ -1,6 +1,7 @@
 /** Checks the shape of a plugin, which may come from plain JavaScript. */
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { boolean, callback, listOf, nonEmpty, type Rules, rule } from "../../core/types/rules.ts";
+import { parseCommand } from "./extensions/commands.ts";
 import type { Plugin, PluginLifecycle } from "./plugin.ts";
 import { parseFields } from "./support/arguments.ts";
 import { schemaRule } from "./support/schema.ts";
@@ -15,6 +16,7 @@ const pluginRules: Rules<Plugin> = {
   config: schemaRule,
   required: boolean,
   providers: listOf(providerRule),
+  commands: listOf(parseCommand),
   setup: callback,
 };
 
@@ -31,7 +33,8 @@ export function parsePlugin(given: unknown): Plugin {
 
   const label = `plugin "${fields.name}"`;
   if (fields.discover !== undefined) {
-    if (fields.setup !== undefined) throw new TypeError(`${label} has both setup and discover. Move discover into providers`);
+    const other = (["setup", "commands", "providers"] as const).find((key) => fields[key] !== undefined);
+    if (other !== undefined) throw new TypeError(`${label} has both ${other} and discover. Move discover into providers`);
     return { name: fields.name, providers: [providerRule(given, label)] };
   }
 

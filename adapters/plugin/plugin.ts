@@ -14,6 +14,7 @@ import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { PluginLogger } from "../../core/plugin/logger.ts";
 import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
 import type { Client } from "../client/create.ts";
+import type { PluginCommand } from "./extensions/commands.ts";
 import type { PluginEvents } from "./extensions/events.ts";
 import type { Metric } from "./extensions/metric-sinks.ts";
 import type { PluginMiddleware } from "./extensions/middleware.ts";
@@ -40,6 +41,8 @@ export interface Plugin<Config = unknown> {
   readonly required?: boolean;
   /** Providers for auto-join. They also work in `consul discover`, where `setup` is not called. */
   readonly providers?: readonly DiscoveryProvider[];
+  /** Subcommands of `consul`. They run without an agent, and `setup` is not called for them. */
+  readonly commands?: readonly PluginCommand[];
   /**
    * Registers the plugin's extensions. It is called before the agent starts, and by
    * `consul validate -load-plugins`, so open connections in `start` instead. If it throws or takes
@@ -76,6 +79,7 @@ export interface PluginContext<Config = unknown> {
    * the plugin stops.
    */
   readonly consul: Client;
+  /** Writes to the agent's log, under the plugin's name. */
   readonly logger: PluginLogger;
   /** The node of the agent in which the plugin runs. */
   readonly node: LocalNode;

@@ -41,23 +41,25 @@ export interface InternalPlugin<Config = undefined> {
   /** Tells it apart from a plugin of the stable interface, which has another context. */
   readonly kind: "internal";
   readonly name: string;
-  /** Ports that the plugin cannot work without. They are checked before anything starts. */
+  /** @unstable Ports that the plugin cannot work without. They are checked first. */
   readonly needs?: readonly Capability[];
-  /** Plugins that must be set up and started first. */
+  /** @unstable Plugins that must be set up and started first. */
   readonly after?: readonly string[];
-  /** Reads the top-level `key` of the configuration, by default the plugin's name. */
+  /** @unstable Reads the top-level `key` of the configuration, by default the plugin's name. */
   readonly config?: { readonly key?: string; readonly schema: Schema<Config> };
   /**
    * Returns defaults for the agent's configuration. It is called once, before the agent exists, and
    * may do I/O. A rejection ends the start.
+   * @unstable
    */
   configDefaults?(context: ConfigDefaultsContext): Promise<Settings>;
   /**
    * Registers what the plugin offers and does no I/O. Returns a {@link Lifecycle} if there is
    * something to start or stop.
+   * @unstable
    */
   setup(context: InternalContext<Config>): Lifecycle | void | Promise<Lifecycle>;
-  /** Only a user's plugin has a state of its own. If a built-in one fails, so does the agent. */
+  /** @unstable Only a user's plugin has a state. If a built-in one fails, so does the agent. */
   status?(): PluginStatus;
 }
 

@@ -16,34 +16,63 @@
 import { messageOf } from "../../core/types/errors.ts";
 import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";
 import { commandHelp } from "./command-help.ts";
-import { children, type Entry, entries } from "./command-table.ts";
+import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
+import { type CommandTable, children, type Entry, entries } from "./command-table.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { groupHelp, leftOutHelp, leftOutMessage, rootHelp, usageLine } from "./help.ts";
 import { leftOutFlagMessage } from "./left-out.ts";
 
 /** Runs the command and resolves with the exit code. All output has been written by then. */
-export async function runCommandLine(context: CliContext): Promise<number> {
+export async function runCommandLine(context: CommandLineContext): Promise<number> {
   const line = context.host.env["COMP_LINE"];
-  if (line !== undefined) {
-    const { completions } = await import("./completion.ts");
-    const point = Number(context.host.env["COMP_POINT"] ?? "");
-    context.host.stdout(await completions(point > 0 ? line.slice(0, point) : line));
-    return 0;
-  }
+  if (line !== undefined) return complete(context, line);
+
   const words = readWords(context.argv);
   if (words.autocomplete !== undefined) return changeCompletion(context, words.autocomplete);
-  if (words.version) return runEntry(context, entries.get("version") as Entry, []);
+  if (words.version) return runEntry({ ...context, table: entries }, entries.get("version") as Entry, []);
+  if (isBuiltInCommand(words.rest)) {
+    const strayFlags = words.strayFlags || words.plugins.length > 0;
+    return dispatch({ ...context, table: entries }, { ...words, strayFlags });
+  }
+
+  let table: CommandTable;
+  try {
+    table = await tableWithPlugins(context, words.plugins, (message) => printError(context, `Warning: ${message}`));
+  } catch (error) {
+    printError(context, `Error loading plugins: ${messageOf(error)}`);
+    return 1;
+  }
+  return dispatch({ ...context, table }, words);
+}
+
+/** Ignores `-plugin` in the line: pressing Tab must not run a file that is only being typed. */
+async function complete(context: CommandLineContext, wholeLine: string): Promise<number> {
+  const { completions } = await import("./completion.ts");
+  const point = Number(context.host.env["COMP_POINT"] ?? "");
+  const line = point > 0 ? wholeLine.slice(0, point) : wholeLine;
+  const finishedWords = line.split(/\s+/).slice(1, -1);
+  const table = isBuiltInCommand(finishedWords) ? entries : await tableWithPlugins(context, [], () => {});
+  context.host.stdout(await completions(line, table));
+  return 0;
+}
+
+interface DispatchContext extends CliContext {
+  readonly table: CommandTable;
+}
+
+async function dispatch(context: DispatchContext, words: Words): Promise<number> {
   const [first] = words.rest;
   if (first === undefined) {
-    if (words.help) context.host.stdout(rootHelp());
-    else context.host.stderr(rootHelp());
+    if (words.help) context.host.stdout(rootHelp(context.table));
+    else context.host.stderr(rootHelp(context.table));
     return words.help ? 0 : 127;
   }
-  const { entry, args } = findEntry(words.rest);
+  const { entry, args } = findEntry(context.table, words.rest);
   if (entry === undefined) {
     unknown(context, "", first);
-    context.host.stderr(`\n${rootHelp()}`);
+    if (args.some((word) => pluginFlag.test(word))) printError(context, `Put -plugin before the command: consul -plugin FILE ${first}`);
+    else context.host.stderr(`\n${rootHelp(context.table)}`);
     return 127;
   }
   if (words.help) return showHelp(context, entry);
@@ -78,10 +107,14 @@ interface Words {
    */
   readonly help: boolean;
   readonly version: boolean;
+  /** The modules of `-plugin` flags before the command. */
+  readonly plugins: readonly string[];
   /** Whether there are other flags before the command. */
   readonly strayFlags: boolean;
   readonly autocomplete: "install" | "uninstall" | undefined;
 }
+
+const pluginFlag = /^--?plugin(?:=(.*))?$/;
 
 function readWords(argv: readonly string[]): Words {
   let start = -1;
@@ -89,25 +122,32 @@ function readWords(argv: readonly string[]): Words {
   let version = false;
   let strayFlags = false;
   let autocomplete: Words["autocomplete"];
-  for (const [at, word] of argv.entries()) {
+  const plugins: string[] = [];
+  for (let at = 0; at < argv.length; at++) {
+    const word = argv[at] as string;
     if (word === "--") break;
     if (["-h", "-help", "--help"].includes(word)) help = true;
     else if (/^--?autocomplete-install$/.test(word)) autocomplete = "install";
     else if (/^--?autocomplete-uninstall$/.test(word)) autocomplete = "uninstall";
     else if (start >= 0 || word === "") continue;
     else if (["-v", "-version", "--version"].includes(word)) version = true;
-    else if (word.startsWith("-")) strayFlags = true;
+    else if (pluginFlag.test(word)) {
+      const inlineValue = pluginFlag.exec(word)?.[1];
+      if (inlineValue === undefined) at++;
+      const module = inlineValue ?? argv[at];
+      if (module) plugins.push(module);
+    } else if (word.startsWith("-")) strayFlags = true;
     else start = at;
   }
-  return { rest: start < 0 ? [] : argv.slice(start), help, version, strayFlags, autocomplete };
+  return { rest: start < 0 ? [] : argv.slice(start), help, version, plugins, strayFlags, autocomplete };
 }
 
 /** Finds the entry with the longest path that matches the beginning of `words`. */
-function findEntry(words: readonly string[]): { readonly entry: Entry | undefined; readonly args: readonly string[] } {
+function findEntry(table: CommandTable, words: readonly string[]): { readonly entry: Entry | undefined; readonly args: readonly string[] } {
   let entry: Entry | undefined;
   let length = 0;
   for (let taken = 1; taken <= words.length; taken++) {
-    const found = entries.get(words.slice(0, taken).join(" "));
+    const found = table.get(words.slice(0, taken).join(" "));
     if (found === undefined) break;
     entry = found;
     length = taken;
@@ -116,29 +156,29 @@ function findEntry(words: readonly string[]): { readonly entry: Entry | undefine
 }
 
 /** `consul help kv put`. Unlike with `-h`, an unknown word is an error. */
-async function explain(context: CliContext, words: readonly string[]): Promise<number> {
+async function explain(context: DispatchContext, words: readonly string[]): Promise<number> {
   const names = words.filter((word) => !word.startsWith("-"));
   if (names.length === 0) {
-    context.host.stdout(rootHelp());
+    context.host.stdout(rootHelp(context.table));
     return 0;
   }
-  const { entry, args } = findEntry(names);
+  const { entry, args } = findEntry(context.table, names);
   if (entry !== undefined && (args.length === 0 || entry.does === "left-out")) return showHelp(context, entry);
   unknown(context, entry?.path ?? "", args[0] as string);
   return entry === undefined ? 127 : 1;
 }
 
-async function showHelp(context: CliContext, entry: Entry): Promise<number> {
-  context.host.stdout(await helpOf(entry));
+async function showHelp(context: DispatchContext, entry: Entry): Promise<number> {
+  context.host.stdout(await helpOf(context, entry));
   return 0;
 }
 
-async function helpOf(entry: Entry): Promise<string> {
+async function helpOf(context: DispatchContext, entry: Entry): Promise<string> {
   switch (entry.does) {
     case "help":
-      return rootHelp();
+      return rootHelp(context.table);
     case "group":
-      return groupHelp(entry);
+      return groupHelp(entry, context.table);
     case "left-out":
       return leftOutHelp(entry);
     default:
@@ -146,13 +186,13 @@ async function helpOf(entry: Entry): Promise<string> {
   }
 }
 
-async function runEntry(context: CliContext, entry: Entry, args: readonly string[]): Promise<number> {
+async function runEntry(context: DispatchContext, entry: Entry, args: readonly string[]): Promise<number> {
   switch (entry.does) {
     case "help":
       return explain(context, args);
     case "group":
       if (args[0] !== undefined && !args[0].startsWith("-")) unknown(context, entry.path, args[0]);
-      context.host.stderr(groupHelp(entry));
+      context.host.stderr(groupHelp(entry, context.table));
       return 1;
     case "left-out":
       printError(context, leftOutMessage(entry));
@@ -179,11 +219,11 @@ async function runCommand(context: CliContext, entry: Entry, command: LoadedComm
   }
 }
 
-function unknown(context: CliContext, path: string, word: string): void {
+function unknown(context: DispatchContext, path: string, word: string): void {
   const prefix = path === "" ? "" : `${path} `;
   const like = closestMatch(
     word,
-    children(path).map((entry) => entry.path.slice(prefix.length)),
+    children(path, context.table).map((entry) => entry.path.slice(prefix.length)),
   );
   const known = path === "" ? "consul: no command" : `consul ${path}: no subcommand`;
   printError(context, `${known} "${word}"${like === undefined ? "" : `. Did you mean "consul ${prefix}${like}"?`}`);

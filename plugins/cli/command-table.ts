@@ -224,16 +224,19 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["watch", "Follow changes of a part of the state", () => load(import("./commands/watch.ts"))],
 ];
 
-/** All entries by path. */
-export const entries: ReadonlyMap<string, Entry> = new Map([
+/** Entries by their path. */
+export type CommandTable = ReadonlyMap<string, Entry>;
+
+/** The built-in commands. */
+export const entries: CommandTable = new Map([
   ...rows.map(([path, synopsis, does]): [string, Entry] => [path, { path, synopsis, does }]),
   ...leftOutCommands.map(([path, synopsis, message]): [string, Entry] => [path, { path, synopsis, does: "left-out", message }]),
 ]);
 
 /** Returns the entries directly below `path`. "" stands for the top level. */
-export function children(path: string): readonly Entry[] {
+export function children(path: string, table = entries): readonly Entry[] {
   const prefix = path === "" ? "" : `${path} `;
-  return [...entries.values()].filter((entry) => entry.path.startsWith(prefix) && !entry.path.slice(prefix.length).includes(" "));
+  return [...table.values()].filter((entry) => entry.path.startsWith(prefix) && !entry.path.slice(prefix.length).includes(" "));
 }
 
 export function isRunnable(entry: Entry): boolean {

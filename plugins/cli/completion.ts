@@ -5,31 +5,31 @@
  */
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { CommandError } from "./command.ts";
-import { children, type Entry, entries } from "./command-table.ts";
+import { type CommandTable, children, type Entry, entries } from "./command-table.ts";
 import type { CliContext } from "./context.ts";
 
 const rootFlags = ["help", "version", "autocomplete-install", "autocomplete-uninstall"];
 
 /** The words that may follow, one a line: commands as in Consul, and the flags of the command. */
-export async function completions(line: string): Promise<string> {
+export async function completions(line: string, table = entries): Promise<string> {
   const words = line.split(/\s+/).slice(1);
   const begun = words.pop();
   if (begun === undefined) return "";
   let path = words[0] === "help" ? "" : undefined;
   let entry: Entry | undefined;
   for (const word of words) {
-    const next = entries.get(path === undefined || path === "" ? word : `${path} ${word}`);
+    const next = table.get(path === undefined || path === "" ? word : `${path} ${word}`);
     if (next === undefined || next.does === "help") continue;
     entry = next;
     path = next.path;
   }
-  const offered = begun.startsWith("-") ? await flagsOf(entry, begun) : commandsBelow(path ?? "");
+  const offered = begun.startsWith("-") ? await flagsOf(entry, begun) : commandsBelow(path ?? "", table);
   const fitting = offered.filter((word) => word.startsWith(begun));
   return fitting.map((word) => `${word}\n`).join("");
 }
 
-function commandsBelow(path: string): readonly string[] {
-  return children(path)
+function commandsBelow(path: string, table: CommandTable): readonly string[] {
+  return children(path, table)
     .filter(({ does }) => does !== "help")
     .map((entry) => entry.path.slice(path === "" ? 0 : path.length + 1));
 }

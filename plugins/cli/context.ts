@@ -56,7 +56,7 @@ export interface CliContext {
   readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders>;
   /** The plugins of `consul agent`. Some have a section of the configuration. */
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
-  /** Imports plugins and lets them read their sections. Rejects with `config-invalid`. */
+  /** Imports the plugins of a configuration and sets them up. Rejects with `config-invalid`. */
   readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
 }
 

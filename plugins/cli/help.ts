@@ -4,10 +4,10 @@
  */
 import { consulVersion, proconsulVersion } from "../../core/version.ts";
 import type { LoadedCommand } from "./command.ts";
-import { children, type Entry, entries, isRunnable, sections } from "./command-table.ts";
+import { type CommandTable, children, type Entry, entries, isRunnable, sections } from "./command-table.ts";
 
 /** The output of `consul help`. */
-export function rootHelp(): string {
+export function rootHelp(table: CommandTable): string {
   const lines = [
     "Usage: consul <command> [options] [arguments]",
     "",
@@ -17,6 +17,8 @@ export function rootHelp(): string {
   for (const { title, commands } of sections) {
     lines.push(title, "", ...listing(commands.map((name) => entries.get(name) as Entry)), "");
   }
+  const added = children("", table).filter(({ path }) => !entries.has(path));
+  if (added.length > 0) lines.push("Commands of plugins", "", ...listing(added), "");
   lines.push(
     "  * left out",
     "",
@@ -28,8 +30,8 @@ export function rootHelp(): string {
 }
 
 /** The help for a command that only contains others, such as `consul kv`. */
-export function groupHelp(group: Entry): string {
-  const below = children(group.path);
+export function groupHelp(group: Entry, table: CommandTable): string {
+  const below = children(group.path, table);
   const legend = below.every(isRunnable) ? [] : ["", "  * left out"];
   return [
     `Usage: consul ${group.path} <subcommand> ${group.path.startsWith("operator") ? "[options]" : "[options] [args]"}`,

@@ -6,12 +6,13 @@ import { anchor, code, fenced, fill, item, link, page } from "./markdown.mjs";
 
 export const libraryFolder = "docs/reference/library";
 
+const unstableEntry = "proconsul/unstable";
 const source = "the types of the package";
 const fileOf = ({ name }) => `${name.replace("proconsul/", "").replaceAll("/", "-")}.md`;
 const exportsOf = ({ groups }) => groups.flatMap((group) => group.exports);
 
 export function libraryPages() {
-  const all = readEntries();
+  const all = readEntries().filter(({ name }) => name !== unstableEntry);
   const sections = readDescriptions("library", { known: all.map(({ name }) => name) });
   const entries = sections
     .flatMap((section) => section.entries)
@@ -82,6 +83,8 @@ function entryPage(entry, locations) {
 /** A comment as Markdown. A paragraph with indented lines is a list or a picture: it is kept. */
 function prose(comment) {
   const paragraphs = comment
+    .replace(/^@example\n(.*?)(?=\n@|$(?!\n))/gms, "\n```ts\n$1\n```\n")
+    .replace(/^@throws (?:\{(\w+)\} )?/gm, (_, type) => (type ? `\nThrows \`${type}\`: ` : "\nThrows: "))
     .replace(/\{@link\s+([^}]+)\}/g, "`$1`")
     .match(/```.*?```|\S.*?(?=\n\n|\n```|$)|(?<=\n\n) .*?(?=\n\n|$)/gs);
   return (paragraphs ?? []).map((text) => {
@@ -99,27 +102,23 @@ function indexPage(sections, entries, locations) {
     if (comment === "") throw new Error(`${label} needs a comment for ${libraryFolder}/README.md`);
     return item(`${label}: ${prose(comment)[0]}`);
   };
-  const hooks = named("HookTypes").node.members.map((kind) => [
-    `### ${code(kind.name.text)} hooks`,
-    prose(commentOf(kind)),
-    kind.type.members.map((hook) => explained(code(hook.name.text), commentOf(hook))).join("\n"),
-  ]);
-  const points = declarations
-    .filter(({ keyword, node }) => keyword === "const" && node.type?.getText().startsWith("ExtensionPoint<"))
-    .map((point) => explained(`${linkTo(point, locations)} of ${code(locations.get(point).entry.name)}`, point.comment));
+  const membersOf = (name) =>
+    named(name)
+      .node.members.map((member) => explained(code(member.name.text), commentOf(member)))
+      .join("\n");
   const listed = ([name, summary]) =>
     item(`[${code(name)}](${fileOf(entries.find((entry) => entry.name === name))}): ${summary}`);
   return page(source, [
     "# Library and plugin API",
     fill("The package `proconsul` has the entries below. Each page shows the declarations of one entry, with their comments."),
     sections.map((section) => [`## ${section.title}`, section.entries.map(listed).join("\n")]),
-    "## Hooks",
-    fill(`The \`setup\` of a ${to("Plugin")} subscribes with \`context.hooks.onNotify(name, listener)\` or
-      \`context.hooks.onFilter(name, change)\`. ${to("HookTypes")} has the type of each value.`),
-    hooks,
-    "## Extension points",
-    fill(`A plugin adds to an ${to("ExtensionPoint")} with \`context.extend(point, extension)\`, and reads what others have
-      added with \`context.extensions(point)\`.`),
-    points.join("\n"),
+    fill(`${code(unstableEntry)} has the internals that built-in features use. Any release may change them, so they are
+      documented only in the package's type declarations.`),
+    "## The context of a plugin",
+    fill(`The \`setup\` of a ${to("Plugin")} receives a ${to("PluginContext")} with these members:`),
+    membersOf("PluginContext"),
+    "## Events",
+    fill(`A plugin subscribes with \`on(name, listener)\`. ${to("PluginEvents")} has the type of each value.`),
+    membersOf("PluginEvents"),
   ]);
 }

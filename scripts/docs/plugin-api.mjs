@@ -4,9 +4,8 @@ import { readEntries } from "./declarations.mjs";
 import { ts } from "./typescript.mjs";
 
 const listFile = "scripts/gates/plugin-api.txt";
-const pluginEntries = ["proconsul/plugin", "proconsul/http", "proconsul/server"];
-const namesMax = 150;
-const entriesMax = 10;
+/** All of these are frozen for a major version, whether they are exported or not. */
+const reachableMax = 100;
 
 const header = `// The public interface for plugins. \`scripts/reference api\` writes this file.
 // A line that changes or goes may break plugins; see "The public interface" in CONTRIBUTING.md.`;
@@ -15,30 +14,31 @@ const exportsOf = ({ groups }) => groups.flatMap((group) => group.exports);
 
 /** Throws if the interface breaks one of its rules. */
 export function pluginApiList() {
-  const all = readEntries();
-  const entries = all.filter(({ name }) => pluginEntries.includes(name));
-  const exported = entries.flatMap(exportsOf);
+  const entry = readEntries().find(({ name }) => name === "proconsul/plugin");
+  const exported = exportsOf(entry);
+  const ofClient = reachableFrom(exported.filter(({ file }) => file.startsWith("adapters/client/")));
+  const own = reachableFrom(exported).filter((declaration) => !ofClient.includes(declaration));
+
   const errors = [
-    all.length > entriesMax && `the package has ${all.length} entries; at most ${entriesMax}`,
-    exported.length > namesMax && `${pluginEntries.join(", ")} export ${exported.length} names; at most ${namesMax}`,
-    ...entries.map(
-      ({ name, source }) => /^export (?:type )?\*/m.test(source.text) && `${name} must list each name, without "export *"`,
-    ),
+    own.length > reachableMax && `${own.length} declarations are reachable from ${entry.name}; at most ${reachableMax}`,
+    /^export (?:type )?\*/m.test(entry.source.text) && `${entry.name} must list each name, without "export *"`,
     ...exported.map(({ name, file, comment }) => comment === "" && `${file}: ${name} is public, and needs a doc comment`),
+    // Such a member would hide its types from the count.
+    ...own.map(({ name, file, node }) => node.getFullText().includes("@unstable") && `${file}: ${name} has an @unstable member`),
   ].filter(Boolean);
   if (errors.length > 0) throw new Error(errors.join("\n"));
 
-  // A change of a type that a signature mentions breaks plugins, too. A Set visits added items.
-  const reachable = new Set(exported);
+  const sections = [section(`Reachable from ${entry.name}`, own), section("The client", ofClient)];
+  const names = exported.map(({ name }) => `//   ${name}\n`).sort();
+  return new Map([[listFile, `${header}\n\n// Exported:\n${names.join("")}\n${sections.join("\n")}`]]);
+}
+
+/** A change of any type that a signature mentions can break plugins. */
+function reachableFrom(declarations) {
+  // A Set also visits the items that are added during the loop.
+  const reachable = new Set(declarations);
   for (const declaration of reachable) for (const used of declaration.uses()) reachable.add(used);
-  const sections = [
-    ...entries.map((entry) => section(entry.name, exportsOf(entry))),
-    section(
-      "Used above, but not exported",
-      [...reachable].filter((declaration) => !exported.includes(declaration)),
-    ),
-  ];
-  return new Map([[listFile, `${header}\n\n${sections.join("\n")}`]]);
+  return [...reachable];
 }
 
 function section(title, declarations) {

@@ -6,11 +6,11 @@ import { dirname, join } from "node:path/posix";
 const isLeftover = (name) => name.startsWith(".") || name === "node_modules";
 
 /**
- * Returns the paths of the README and of all files that can be reached from it by relative links.
+ * Returns the paths of the README, of the examples, and of all files that they reach by links.
  * A link to a folder reaches all files below it. Throws if a link leads nowhere.
  */
 export function documentFiles() {
-  const paths = new Set(["README.md"]);
+  const paths = new Set(["README.md", "examples"]);
   const files = [];
   for (const path of paths) {
     if (statSync(path).isDirectory()) {

@@ -21,7 +21,7 @@ The node:
     snapshots. It is required unless the agent runs with `-dev` or is embedded.
   pid_file: A file to which the agent writes its process ID.
   auto_reload_config: Reloads the configuration when one of its files changes.
-  plugins: The modules to load as plugins, each with a block for its own settings, as in
+  plugins: The modules to load as plugins, each with a block that can have `token`, `required` and `config`, as in
     `plugins { "./seeds.mjs" {} }`. A module is a package, or a path relative to the file that names it.
   reported_version: The release of Consul that this agent claims to be. Other agents, Nomad and
     Terraform read it, and expect the features of that release.

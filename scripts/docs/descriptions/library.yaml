@@ -13,6 +13,4 @@ For applications:
     and Deno it can also store its data in a directory.
 
 For plugins:
-  proconsul/plugin: The types of a plugin, of a provider for auto-join, of the agent, and of the runtime's ports.
-  proconsul/http: Adds routes and middleware to the HTTP API.
-  proconsul/server: Adds RPC methods, routines of the leader, and targets for snapshots.
+  proconsul/plugin: The stable interface for plugins, with the types of all extension points.
