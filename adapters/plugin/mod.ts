@@ -31,7 +31,13 @@ export type { Task } from "./extensions/tasks.ts";
 
 // Commands.
 
-export { type CommandContext, type CommandFlag, type CommandFlags, defineCommand, type PluginCommand } from "./extensions/commands.ts";
+export {
+  type CommandContext,
+  type CommandFlag,
+  type CommandFlags,
+  defineCommand,
+  type PluginCommand,
+} from "./extensions/commands.ts";
 
 // Providers for auto-join.
 

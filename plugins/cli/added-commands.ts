@@ -37,7 +37,8 @@ export async function tableWithPlugins(
       continue;
     }
     table.set(path, { path, synopsis, does: async () => command });
-    if (!table.has(firstWord)) table.set(firstWord, { path: firstWord, synopsis: `Commands of the plugin "${plugin}"`, does: "group" });
+    if (!table.has(firstWord))
+      table.set(firstWord, { path: firstWord, synopsis: `Commands of the plugin "${plugin}"`, does: "group" });
   }
   return table;
 }

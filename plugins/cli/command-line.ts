@@ -14,9 +14,9 @@
  * each command loads only what it needs.
  */
 import { messageOf } from "../../core/types/errors.ts";
+import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
 import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";
 import { commandHelp } from "./command-help.ts";
-import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
 import { type CommandTable, children, type Entry, entries } from "./command-table.ts";
 import type { CliContext } from "./context.ts";
 import { type Flags, parseFlags } from "./flags.ts";
@@ -71,7 +71,8 @@ async function dispatch(context: DispatchContext, words: Words): Promise<number>
   const { entry, args } = findEntry(context.table, words.rest);
   if (entry === undefined) {
     unknown(context, "", first);
-    if (args.some((word) => pluginFlag.test(word))) printError(context, `Put -plugin before the command: consul -plugin FILE ${first}`);
+    if (args.some((word) => pluginFlag.test(word)))
+      printError(context, `Put -plugin before the command: consul -plugin FILE ${first}`);
     else context.host.stderr(`\n${rootHelp(context.table)}`);
     return 127;
   }
@@ -143,7 +144,10 @@ function readWords(argv: readonly string[]): Words {
 }
 
 /** Finds the entry with the longest path that matches the beginning of `words`. */
-function findEntry(table: CommandTable, words: readonly string[]): { readonly entry: Entry | undefined; readonly args: readonly string[] } {
+function findEntry(
+  table: CommandTable,
+  words: readonly string[],
+): { readonly entry: Entry | undefined; readonly args: readonly string[] } {
   let entry: Entry | undefined;
   let length = 0;
   for (let taken = 1; taken <= words.length; taken++) {

@@ -65,7 +65,7 @@ const rows = [
   { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
     files:
-      /^program\/(?:server|process|lock|log|plugins|shortage|hostile-tls|every-address|other-user|data-directory|hanging-disk|unix-socket|dig)$/,
+      /^program\/(?:server|process|lock|log|plugins|plugin-commands|shortage|hostile-tls|every-address|other-user|data-directory|hanging-disk|unix-socket|dig)$/,
     once: "all",
     everywhere: "all",
   },
@@ -144,7 +144,7 @@ const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 
 /** These tests download packages, possibly through a proxy with a private certificate authority. */
 const downloads =
-  /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|frameworks)$|^program\/package$|docs-site$|workerd$/;
+  /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|frameworks)$|^program\/(?:package|plugin-examples)$|docs-site$|workerd$/;
 
 const defaultGates = ["types", "lint", "style", "reference"];
 

@@ -3,7 +3,17 @@
  * types, without any other files of this project.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
@@ -122,12 +132,17 @@ for (const agent of [client, server, first]) await agent.stop();`;
     assert.equal(code, 0, stderr);
   });
 
-  it("the plugin guide's TypeScript plugins compile against the npm package, and `consul discover` loads one", async () => {
+  it("the plugin guide's TypeScript plugins compile against the npm package, and its test passes", async (test) => {
     const guide = new Page("docs/guides/plugins.md");
-    for (const file of ["racks.ts", "census.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
-    compile("racks.ts", "census.ts", ...nodeTypes);
-    const { stdout, stderr } = await start(program, "node_modules/.bin/consul", "discover", "-plugin=racks.ts", "racks");
-    assert.match(stdout, /The rack to join/, stderr);
+    for (const file of ["racks.ts", "greeter.ts", "visits.mjs", "visits.test.mjs"])
+      writeFileSync(join(app, file), guide.take(file));
+    for (const library of ["node_modules/zod", "node_modules/hono"]) {
+      symlinkSync(join(root, library), join(app, library));
+      test.after(() => unlinkSync(join(app, library)));
+    }
+    compile("racks.ts", "greeter.ts", ...nodeTypes);
+    const { stdout, stderr } = await start([process.execPath], "--test", "visits.test.mjs");
+    assert.match(stdout, /pass 1/, stdout + stderr);
   });
 
   /** Compiles as a strict project does that checks its libraries, too. */
@@ -152,10 +167,10 @@ for (const agent of [client, server, first]) await agent.stop();`;
     writeFileSync(
       join(app, "typed.ts"),
       `import { createAgent } from "proconsul";
-import { httpRoutes, type Route } from "proconsul/http";
-import { AgentError, type Plugin } from "proconsul/plugin";
+import { AgentError, httpRoutes, internalsOf, type Route } from "proconsul/unstable";
+import type { Plugin } from "proconsul/plugin";
 const wrong = { path: "/v1/wrong", methods: ["GET"], handle: () => { throw new AgentError("not-found", { message: "No" }); } } as const;
-const plugin: Plugin = { name: "wrong", setup: ({ extend }) => extend<Route>(httpRoutes, wrong) };
+const plugin: Plugin = { name: "wrong", setup: (context) => internalsOf(context).extend<Route>(httpRoutes, wrong) };
 const agent = await createAgent({ listen: "none", plugins: [plugin] });
 const status: number = (await agent.fetch("/v1/wrong")).status; // 404 when the agent knows the class; 500 for any other
 await agent.stop();

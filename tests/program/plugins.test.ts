@@ -1,51 +1,34 @@
 /** Plugins as a user writes and loads them: the guide, the scaffold, faulty ones. */
-import { chmodSync, cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { Page, stepsOf } from "../support/listings.ts";
-import { consulPath, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
+import { RunningAgent, root, runtimeProgram } from "../support/program.ts";
+import { folderWith } from "../support/project-folder.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 const binary = runtimeProgram(runtime);
 const guide = new Page("docs/guides/plugins.md");
-
-/** Returns a folder with these files, and a shell in it that knows `consul`. */
-function folderWith(files: Readonly<Record<string, string>>) {
-  const cwd = temporaryFolder();
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text, { mode: 0o644 });
-  mkdirSync(join(cwd, "bin"));
-  symlinkSync(consulPath, join(cwd, "bin/consul"));
-  const env = { PATH: `${cwd}/bin:${process.env["PATH"]}` };
-  return { cwd, sh: (line: string) => run("sh", ["-ec", line], { cwd, env }) };
-}
 
 const filesOf = (...names: readonly string[]) => Object.fromEntries(names.map((name) => [name, guide.take(name)]));
 
 async function followGuide(): Promise<void> {
   await using first = await createAgent({ config: { node_name: "first" } });
   const here = (text: string) => text.replaceAll("127.0.0.1:8301", first.joinAddress!);
-  const files = Object.entries(filesOf("seeds.mjs", "agent.hcl", "racks.ts", "racks.hcl"));
+  const files = Object.entries(filesOf("seeds.mjs", "agent.hcl"));
   const { cwd, sh } = folderWith(Object.fromEntries(files.map(([name, text]) => [name, here(text)])));
   for (const { command, output } of ["$ consul discover", "$ consul validate"].flatMap((text) => stepsOf(guide.listing(text)))) {
     const { stdout, stderr } = await sh(here(command));
     assert.equal(stdout, here(output), stderr);
   }
-  const command = join(cwd, "here");
-  writeFileSync(command, `#!/bin/sh\ncd "${cwd}" && exec "${consulPath}" "$@"\n`, { mode: 0o755 });
-  const args = ["-config-file=agent.hcl", "-config-file=racks.hcl"];
-  const second = await RunningAgent.start({ command, args, ready: /welcome: name=first|\[ERROR\] agent: Plugin/ });
-  try {
-    assert.deepEqual(await second.json("/v1/racks"), { north: [first.joinAddress] });
-    for (const name of ["seeds", "racks"])
-      assert.match(second.output, new RegExp(`INFO.*provider=${name}.*${first.joinAddress}`));
-  } finally {
-    await second.stop();
-  }
+  const second = await RunningAgent.start({ cwd, args: ["-config-file=agent.hcl"], ready: /EventMemberJoin: first/ });
+  await second.stop();
 }
 
 describe("the guide to plugins", () => {
-  it("the plugin guide's auto-join plugins discover agents, and add settings and an HTTP route", followGuide);
+  it("the plugin guide's auto-join plugin discovers agents", followGuide);
 
   it("the plugin guide's greeter plugin serves a Hono app and wraps the HTTP API in middleware", async (test) => {
     const { cwd } = folderWith(filesOf("greeter.ts"));
@@ -57,28 +40,34 @@ describe("the guide to plugins", () => {
     assert.equal(headers["access-control-allow-origin"], "https://example.com");
   });
 
-  it("the plugin guide's census plugin runs on the leader, calls other agents and serves blocking queries", async (test) => {
-    const { cwd } = folderWith(filesOf("census.ts"));
-    const start = async (...args: readonly string[]) => {
-      const agent = await RunningAgent.start({ cwd, args: [...args, "-plugin=census.ts"], ready: /Synced node info/ });
-      test.after(() => agent.stop());
-      return agent;
-    };
-    const server = await start("-dev", "-node=server");
-    const client = await start("-node=client", "-bind=127.0.0.1", "-data-dir=data", `-join=127.0.0.1:${server.ports.serfLan}`);
-    const read = async (path: string) => (await client.request("GET", path)).body;
-    assert.equal(await read("/v1/kv/census/leader?raw"), "server");
-    assert.equal(await read("/v1/census/server"), "server");
-    assert.equal((await server.request("GET", "/v1/census/server")).body, "server");
+  it("the plugin guide's visits, flags, census and racks plugins do what the guide says", async (test) => {
+    const modules = ["visits.mjs", "flags.mjs", "census.mjs"];
+    const { cwd, sh } = folderWith(filesOf(...modules, "racks.ts", "racks.hcl"));
+    cpSync(join(root, "node_modules/zod"), join(cwd, "node_modules/zod"), { recursive: true });
+    const args = ["-dev", "-node=a", "-config-file=racks.hcl", ...modules.map((file) => `-plugin=${file}`)];
+    const agent = await RunningAgent.start({ cwd, args });
+    test.after(() => agent.stop());
+    const read = async (path: string) => (await agent.request("GET", path)).body;
 
-    const before = await client.request("GET", "/v1/census/services");
-    assert.equal(before.body, "1");
-    const waiting = read(`/v1/census/services?index=${before.headers["x-consul-index"]}`);
-    await server.request("PUT", "/v1/agent/service/register", '{"Name": "web"}');
-    assert.equal(await waiting, "2");
+    for (const step of stepsOf(guide.listing("$ curl")))
+      assert.ok(isOutputOf(step, (await sh(step.command, agent)).stdout), agent.output);
+
+    await agent.request("PUT", "/v1/kv/flags/dark", "on");
+    assert.deepEqual([await read("/v1/flags/dark"), await read("/v1/flags/none?default=maybe")], ["on", "maybe"]);
+
+    await agent.request("PUT", "/v1/agent/service/register", '{"Name": "web"}');
+    await agent.said(/The census has changed: services=2/);
+
+    await waitFor(
+      () => read("/v1/kv/racks/a?raw"),
+      (rack) => rack === "north",
+    );
   });
 
-  it("every code listing of the plugin guide is covered by a test", () => guide.assertAllTaken());
+  it("every code listing of the plugin guide is covered by a test", () => {
+    guide.take("visits.test.mjs"); // tests/program/package.test.ts runs it
+    guide.assertAllTaken();
+  });
 });
 
 describe("user-written plugins", () => {
@@ -117,7 +106,7 @@ describe("user-written plugins", () => {
   it("`consul validate -load-plugins` rejects an invalid plugin, and `consul agent` a world-writable one", async () => {
     const { cwd, sh } = folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": "export default 7" });
     const validated = await sh("consul validate -load-plugins agent.hcl");
-    assert.match(validated.stderr, /validation failed: plugin .*seeds.mjs: A plugin is either/);
+    assert.match(validated.stderr, /validation failed: plugin ".*seeds.mjs" could not be loaded: A plugin is either/);
     chmodSync(join(cwd, "seeds.mjs"), 0o666);
     const { code, stderr } = await sh("consul agent -config-file agent.hcl");
     assert.match(stderr, /plugin ".\/seeds.mjs" in agent.hcl: refused, because others may write/);
@@ -143,6 +132,38 @@ describe("user-written plugins", () => {
     } finally {
       await agent.stop();
     }
+  });
+
+  it("an uncaught error is attributed to the plugin that imports its file or owns its client", async (test) => {
+    const { cwd } = folderWith({
+      "nested.ts": 'export { default } from "./lib/work.ts";',
+      "lib/work.ts": `import { parseDuration } from "proconsul/unstable";
+        export default { name: "nested", setup() { setTimeout(() => { parseDuration(undefined!); }); } };`,
+      "careless.mjs": 'export default { name: "careless", setup: ({ consul }) => ({ start() { consul.request("/v1/none"); } }) }',
+    });
+    const agent = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=nested.ts", "-plugin=careless.mjs"] });
+    test.after(() => agent.stop());
+    await agent.said(/(?:uncaught.*){2}/s);
+    assert.match(agent.output, /left an error uncaught: plugin=nested /);
+    assert.match(agent.output, /left an error uncaught: plugin=careless .*404/);
+  });
+
+  it("`consul agent` exits with 1 if a required plugin fails to start", async () => {
+    const { cwd } = folderWith({
+      "a.mjs": 'export default { name: "a", setup: () => ({ start() { throw new Error("no key"); } }) }',
+    });
+    const starting = RunningAgent.start({ cwd, args: ["-dev", '-hcl=plugins "./a.mjs" { required = true }'] });
+    await assert.rejects(starting, /ended with code 1 before it ran.*The required plugin "a" failed to start: no key/s);
+  });
+
+  it("`consul validate -load-plugins` calls setup and reports its error, but does not call start", async () => {
+    const validate = (setup: string) =>
+      folderWith({ ...filesOf("agent.hcl"), "seeds.mjs": `export default { name: "a", setup() { ${setup} } }` }).sh(
+        "consul validate -load-plugins agent.hcl && test ! -e data",
+      );
+    assert.match((await validate('throw new Error("broken")')).stderr, /plugin "a" failed in setup: broken/);
+    const { code, stdout } = await validate('return { start: () => console.log("started") }');
+    assert.deepEqual([code, stdout], [0, "Configuration is valid!\n"]);
   });
 
   it("an uncaught error in the agent's own code exits with 1 even when a plugin is loaded", async () => {

@@ -1,0 +1,167 @@
+/** The routes and the middleware of plugins, and the permissions with which they act. */
+import { Hono } from "hono";
+import type { Client, PluginRoute, RouteContext } from "../../../adapters/plugin/mod.ts";
+import { aclConfig, hcl, managementSecret, tokenWith } from "../../support/acl.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { agentWith, deferred, statusOf, whenAborted } from "../../support/plugins.ts";
+import { waitFor } from "../../support/wait-limit.ts";
+
+const ok = () => new Response("ok");
+const withToken = (token: string, method = "GET") => ({ method, headers: { "X-Consul-Token": token } });
+const agentServing = (route: Partial<PluginRoute>, options?: Parameters<typeof agentWith>[1]) =>
+  agentWith(({ addRoute }) => addRoute({ path: "/v1/own/", handler: ok, ...route }), options);
+
+describe("a plugin's route", () => {
+  it("a route's handler gets a standard Request, the decoded subpath and the client's address", async () => {
+    const handler: PluginRoute["handler"] = async (request, { subpath, remoteAddress }) =>
+      Response.json([request.url, await request.text(), subpath, remoteAddress], { status: 201, headers: { "X-Own": "1" } });
+    await using agent = await agentServing({ methods: ["POST"], handler }, { listen: "random" });
+
+    const url = `${agent.url}/v1/own/a%20b/c?x=1`;
+    const response = await fetch(url, { method: "POST", body: "hello" });
+    assert.deepEqual([response.status, response.headers.get("X-Own")], [201, "1"]);
+    assert.deepEqual(await response.json(), [url, "hello", "a b/c", "127.0.0.1"]);
+    assert.equal((await agent.fetch("/v1/own/a")).status, 405);
+  });
+
+  it("a route needs agent:read or agent:write by default, and otherwise its own permission", async () => {
+    await using agent = await agentWith(
+      ({ addRoute }) => {
+        addRoute({ path: "/v1/default", handler: ok });
+        addRoute({ path: "/v1/key", permission: { resource: "key", action: "write", name: "a" }, handler: ok });
+        addRoute({ path: "/v1/none", permission: "none", handler: ok });
+      },
+      { config: aclConfig },
+    );
+    const reader = await tokenWith(agent.fetch, hcl("agent_prefix::read"));
+    const writer = await tokenWith(agent.fetch, hcl("key:a:write"));
+    const status = async (path: string, token: string, method?: string) =>
+      (await agent.fetch(path, withToken(token, method))).status;
+
+    assert.deepEqual([await status("/v1/default", reader), await status("/v1/default", writer)], [200, 403]);
+    assert.equal(await status("/v1/default", reader, "PUT"), 403);
+    assert.deepEqual([await status("/v1/key", reader), await status("/v1/key", writer)], [403, 200]);
+    assert.equal(await status("/v1/none", ""), 200);
+  });
+
+  const write = async ({ caller, subpath }: RouteContext) => Response.json(await caller.kv.put(subpath, "x"));
+  const writers: Record<string, PluginRoute["handler"]> = {
+    function: (_, context) => write(context),
+    "Hono app": new Hono<{ Bindings: RouteContext }>().all("*", (c) => write(c.env)),
+  };
+  for (const [kind, handler] of Object.entries(writers))
+    it(`the caller client of a ${kind} has the request's token and not the plugin's, and a denial becomes 403`, async () => {
+      const config = { ...aclConfig, plugins: { subject: { token: managementSecret } } };
+      await using agent = await agentServing({ permission: "none", handler }, { config });
+      const token = await tokenWith(agent.fetch, hcl("key:a:write"));
+
+      assert.equal((await agent.fetch("/v1/own/a", withToken(token))).status, 200);
+      assert.equal((await agent.fetch("/v1/own/b", withToken(token))).status, 403);
+      assert.equal((await agent.fetch("/v1/own/a")).status, 403);
+      assert.equal(statusOf(agent).errorCount, 0);
+    });
+
+  it("allow_write_http_from restricts a route's caller client, and not the plugin's own client", async () => {
+    await using agent = await agentWith(
+      ({ addRoute, consul }) => {
+        addRoute({ path: "/v1/own/", handler: (_, context) => write(context) });
+        return { start: () => consul.kv.put("own", "x") };
+      },
+      { config: { http_config: { allow_write_http_from: ["10.0.0.0/8"], block_endpoints: ["/v1/catalog"] } } },
+    );
+    assert.equal((await agent.fetch("/v1/own/a")).status, 403);
+    assert.equal((await agent.consul.kv.get("own"))?.text, "x");
+    await assert.rejects(agent.consul.request("/v1/catalog/nodes"), /Endpoint is blocked/);
+  });
+
+  it("a client that disconnects from a streaming route aborts request.signal and closes the caller client", async () => {
+    const ended = deferred<Client>();
+    const handler: PluginRoute["handler"] = (request, { caller }) =>
+      new Response(
+        new ReadableStream({
+          async start(controller) {
+            for await (const _entry of caller.kv.watch("a")) controller.enqueue(new Uint8Array(1));
+            await whenAborted(request.signal);
+            ended.resolve(caller);
+          },
+        }),
+      );
+    await using agent = await agentServing({ handler }, { listen: "random" });
+    const client = new AbortController();
+    const response = await fetch(`${agent.url}/v1/own/`, { signal: client.signal });
+    await response.body!.getReader().read();
+    client.abort();
+
+    const caller = await ended.promise;
+    await waitFor(
+      () => caller.kv.get("a").catch(({ code }) => code),
+      (code) => code === "closed",
+    );
+  });
+
+  const failures: Record<string, readonly [PluginRoute["handler"], string]> = {
+    throws: [() => assert.fail("s3cret"), "s3cret"],
+    "returns no Response": [() => ({ a: 1 }) as never, "the handler must return a Response"],
+    "is an app that responds with 500": [new Hono().all("*", (c) => c.text("", 500)), "its app responded with the status 500"],
+  };
+  for (const [how, [handler, message]] of Object.entries(failures))
+    it(`a route whose handler ${how} gives 500, and only the plugin's status has the error`, async () => {
+      await using agent = await agentServing({ handler });
+      const response = await agent.fetch("/v1/own/");
+      assert.equal(response.status, 500);
+      assert.ok(!(await response.text()).includes(message));
+      assert.equal(statusOf(agent).lastError?.message, `failed in the route /v1/own/: ${message}`);
+    });
+
+  it("a route that streams text instead of bytes fails its response, and the agent keeps serving", async () => {
+    const handler = () => new Response(new ReadableStream({ start: (controller) => controller.enqueue("text") }));
+    await using agent = await agentServing({ handler }, { listen: "random" });
+    await assert.rejects(fetch(`${agent.url}/v1/own/`).then((response) => response.text()));
+    assert.match(statusOf(agent).lastError!.message, /must be Uint8Arrays/);
+    assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
+  });
+
+  it("a route responds with 413 to a body above 1 MiB, which is no error of the plugin", async () => {
+    await using agent = await agentServing({ handler: async (request) => new Response(await request.text()) });
+    assert.equal((await agent.fetch("/v1/own/", { method: "PUT", body: "x".repeat(2 ** 20 + 1) })).status, 413);
+    assert.equal(statusOf(agent).errorCount, 0);
+  });
+
+  it("addRoute rejects a route that is malformed or whose path is taken", async () => {
+    const cases: readonly (readonly [object, RegExp])[] = [
+      [{ path: "/v1/own/:id" }, /without parameters or wildcards/],
+      [{ path: "/v1/kv/own" }, /the route \/v1\/kv\/ already serves/],
+      [{ path: "/v1/first" }, /already serves/],
+      [{ handler: new Hono() }, /must end in "\/"/],
+      [{ methods: [] }, /methods is empty/],
+      [{ permissions: "none" }, /The nearest is "permission"/],
+      [{ permission: "open" }, /must be "none" or/],
+      [{ permission: { resource: "key", action: "read" } }, /name is missing/],
+      [{ permission: { resource: "operator", action: "read", name: "a" } }, /name must be left out/],
+    ];
+    await using agent = await agentWith(({ addRoute }) => {
+      addRoute({ path: "/v1/first", handler: ok });
+      for (const [route, message] of cases) assert.throws(() => addRoute({ path: "/v1/own", handler: ok, ...route }), message);
+    });
+    assert.equal(statusOf(agent).lastError, undefined);
+  });
+});
+
+describe("a plugin's middleware", () => {
+  it("middleware gets the client's address, and does not apply to the clients inside the agent", async () => {
+    await using agent = await agentWith(({ addMiddleware }) =>
+      addMiddleware({ handler: async (c) => c.text(c.env.remoteAddress, 401) }),
+    );
+    assert.equal(await (await agent.fetch("/v1/kv/a")).text(), "127.0.0.1");
+    assert.equal(await agent.consul.kv.put("a", "b"), true);
+  });
+
+  it("middleware that throws or forgets next() fails the request before it has an effect", async () => {
+    for (const handler of [() => assert.fail("broken"), async () => {}]) {
+      await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ handler }));
+      assert.equal((await agent.fetch("/v1/kv/a", { method: "PUT", body: "b" })).status, 500);
+      assert.equal(await agent.consul.kv.get("a"), undefined);
+      assert.match(statusOf(agent).lastError!.message, /^failed in its middleware/);
+    }
+  });
+});

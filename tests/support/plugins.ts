@@ -1,0 +1,39 @@
+/** Embedded agents with one plugin of the stable interface. */
+import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
+import { type Override, override, tokens } from "../../adapters/compose/tokens.ts";
+import type { Plugin } from "../../adapters/plugin/mod.ts";
+import type { PluginStatus } from "../../core/api/plugins.ts";
+import { createAgent } from "./embedded.ts";
+import { waitFor } from "./wait-limit.ts";
+
+/** Starts an agent without sockets, whose plugin has the name "subject". */
+export function agentWith(setup: NonNullable<Plugin["setup"]>, options: CreateAgentOptions = {}): Promise<AgentHandle> {
+  return createAgent({ listen: "none", log() {}, plugins: [{ name: "subject", setup }], ...options });
+}
+
+export function statusOf(agent: AgentHandle): PluginStatus {
+  return agent.plugins().find(({ name }) => name === "subject") as PluginStatus;
+}
+
+export function waitForStatus(agent: AgentHandle, holds: (status: PluginStatus) => boolean): Promise<PluginStatus> {
+  return waitFor(async () => statusOf(agent), holds);
+}
+
+/** Makes the agent's timers with exactly these delays fire almost at once. */
+export function skipDelays(...delays: readonly number[]): readonly Override[] {
+  const shorten = (delay: number) => (delays.includes(delay) ? 10 : delay);
+  return [override(tokens.clock, (clock) => ({ ...clock, after: (delay, fire) => clock.after(shorten(delay), fire) }))];
+}
+
+export function whenAborted(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => (signal.aborted ? resolve(undefined) : signal.addEventListener("abort", resolve)));
+}
+
+/** Like `Promise.withResolvers`, which Node 20 lacks. */
+export function deferred<Value = void>(): { readonly promise: Promise<Value>; readonly resolve: (value: Value) => void } {
+  let resolve: (value: Value) => void = () => {};
+  const promise = new Promise<Value>((settle) => {
+    resolve = settle;
+  });
+  return { promise, resolve };
+}
