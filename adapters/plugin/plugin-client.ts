@@ -2,6 +2,7 @@
  * The client in a plugin's context. A plugin starts together with its agent, usually before the
  * agent has found a server or a leader. So this client repeats requests that came too early.
  */
+import { aclNotBootstrappedError } from "../../core/acl/denial.ts";
 import { pause } from "../../core/ports/clock.ts";
 import { dialPrefix, messageOf, noKnownServersMessage, noLeader } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -17,12 +18,10 @@ const retryDelayMin: Millis = 50;
 const retryDelayMax: Millis = 2000;
 /** How long a call of a running plugin waits for the cluster. */
 const clusterWaitMax: Millis = 10_000;
-/** The first leader creates the initial management token a moment after its election. */
-const tokenWaitMax: Millis = 1000;
 const waitingCallsMax = 1000;
 
 /** After these errors a request has certainly had no effect, so even a write can be repeated. */
-const noClusterMessages = [notRunningMessage, noKnownServersMessage, noLeader().message, dialPrefix];
+const noClusterMessages = [notRunningMessage, noKnownServersMessage, noLeader().message, dialPrefix, aclNotBootstrappedError().message];
 /** A session needs a healthy node, which the leader registers shortly after the agent joins. */
 const nodeNotRegistered = /Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state/;
 
@@ -38,17 +37,10 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
   const { clock } = internals.runtime;
   let waitingCalls = 0;
   let hasReportedWait = false;
-  let tokenDeadline: Millis | undefined;
 
   function shouldRetry(error: ConsulError, deadline: Millis): boolean {
     if (stopping.aborted || waitingCalls >= waitingCallsMax) return false;
-
-    const now = clock.monotonic();
-    if (error.message.endsWith("ACL not found")) {
-      tokenDeadline ??= now + tokenWaitMax;
-      return now < tokenDeadline;
-    }
-    return now < deadline && isTooEarly(error);
+    return clock.monotonic() < deadline && isTooEarly(error);
   }
 
   const intercept: Interceptor = async (send, signal) => {

@@ -18,7 +18,7 @@ export default definePlugin({
 
     addTask(async ({ signal }) => {
       while (!signal.aborted) {
-        await consul.kv.put(key, new Date().toISOString(), { signal });
+        await consul.kv.put(key, new Date().toISOString());
         await setTimeout(config.interval, undefined, { signal });
       }
     });
