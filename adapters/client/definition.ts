@@ -6,9 +6,11 @@ import {
   defined,
   type InBothCases,
   integer,
+  json,
   listOf,
   mapOf,
   nonEmpty,
+  object,
   oneOf,
   optionsOf,
   period,
@@ -49,7 +51,7 @@ export interface RegistrationOptions {
   readonly deregisterCriticalServiceAfter?: Duration;
 }
 
-/** A check as in a configuration file: `ttl`, or `interval` and one of `http`, `tcp` and `grpc`. */
+/** A check as in a configuration file: `ttl`, or `interval` with `http`, `tcp`, `grpc` or `type`. */
 export type CheckOptions = InBothCases<CheckFields>;
 
 interface CheckFields {
@@ -66,6 +68,10 @@ interface CheckFields {
   readonly grpc?: string;
   readonly grpcUseTls?: boolean;
   readonly tlsSkipVerify?: boolean;
+  /** A check type that a plugin of the agent provides, such as "redis". */
+  readonly type?: string;
+  /** The settings of that type. They are sent as JSON, and the agent validates them. */
+  readonly settings?: Readonly<Record<string, unknown>>;
   /** The client updates the first such check that has no `id`. The program updates the others. */
   readonly ttl?: Duration;
   readonly interval?: Duration;
@@ -88,6 +94,8 @@ const checkFields = optionsOf<CheckFields>({
   grpc: nonEmpty,
   grpcUseTls: boolean,
   tlsSkipVerify: boolean,
+  type: nonEmpty,
+  settings: (value, name) => JSON.parse(json(object(value, name), name)),
   ttl: period,
   interval: period,
   timeout: period,
@@ -97,8 +105,8 @@ const checkFields = optionsOf<CheckFields>({
 });
 /** Of several targets, an agent would check only one. */
 const singleKind = rule<CheckFields>(
-  "ttl, or interval and one of http, tcp, grpc",
-  ({ ttl, interval, http, tcp, grpc }) => [ttl, http, tcp, grpc].filter(Boolean).length === 1 && !ttl !== !interval,
+  "ttl, or interval and one of http, tcp, grpc, type",
+  ({ ttl, interval, http, tcp, grpc, type }) => [ttl, http, tcp, grpc, type].filter(Boolean).length === 1 && !ttl !== !interval,
 );
 const checkDefinition: Rule<CheckOptions> = (value, name) => singleKind(checkFields(value, name), name);
 

@@ -7,12 +7,14 @@ import { network } from "../../core/agent/network.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { autoJoinPlugin } from "../../plugins/auto-join/plugin.ts";
 import { dnsPlugin } from "../../plugins/dns/plugin.ts";
+import { dockerCheckPlugin } from "../../plugins/docker-check/plugin.ts";
 import { execPlugin } from "../../plugins/exec/plugin.ts";
 import { grpcPlugin } from "../../plugins/grpc/plugin.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { summaryRpcMethodsPlugin } from "../../plugins/http/routes/summary-methods.ts";
 import { kubernetesSyncPlugin } from "../../plugins/kubernetes-sync/plugin.ts";
 import { openapiPlugin } from "../../plugins/openapi/plugin.ts";
+import { osServiceCheckPlugin } from "../../plugins/os-service-check/plugin.ts";
 import { snapshotSchedulePlugin } from "../../plugins/snapshot-schedule/plugin.ts";
 import { telemetryPlugin } from "../../plugins/telemetry/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
@@ -32,6 +34,8 @@ export const fullPlugins: readonly AnyPlugin[] = [
   openapiPlugin,
   uiPlugin,
   watchesPlugin,
+  dockerCheckPlugin,
+  osServiceCheckPlugin,
   execPlugin,
   snapshotSchedulePlugin,
   kubernetesSyncPlugin,

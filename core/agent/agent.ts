@@ -37,6 +37,7 @@ import type { Change } from "../catalog/model/changes.ts";
 import { type AgentConfig, effectiveNodeMeta, type ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
 import { decodedServiceTags } from "../endpoints/wire/service-list.ts";
+import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
 import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
@@ -54,6 +55,7 @@ import { proconsulVersion } from "../version.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
+import { PluginCheckTypes } from "./checks/plugin-types.ts";
 import { Events } from "./events/events.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { CentralConfig } from "./local/central-config.ts";
@@ -547,7 +549,12 @@ export class Agent implements AgentApi {
     const { runtime } = this.#dependencies;
     const { clock, random } = runtime;
     const logger = this.#logger;
+    const pluginTypes = new PluginCheckTypes({
+      types: () => this.extensions(checkTypes),
+      allowedRemotely: this.#config.allowRemoteCheckTypes,
+    });
     const registrations = new Registrations({
+      pluginTypes,
       state: this.#localState,
       config: () => this.#config,
       hooks: this.hooks,
@@ -564,6 +571,7 @@ export class Agent implements AgentApi {
       clock: pauseAwareClock(clock),
       random: random.fork("checks"),
       logger,
+      pluginTypes,
       agentTls: () => this.tls.forChecks(),
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,

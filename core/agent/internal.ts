@@ -74,9 +74,15 @@ export { configError, Values } from "../config/schema/values.ts";
 export { requireWritable } from "../config/snapshot-copy.ts";
 export { buildTlsAndAutoEncrypt } from "../config/tls.ts";
 
-// Parts of the agent: servers among the members, check output, replication from the primary.
+// Types of health checks.
 
-export { truncateOutput } from "./checks/output.ts";
+export type { CheckDefinition } from "../config/definitions/definitions.ts";
+export { type CheckOutcome, checkTypes, type RunLimits } from "../plugin/check-types.ts";
+export { scriptOutput, tailOutput, truncateOutput } from "./checks/output.ts";
+export { failureOutcome, type RunDependencies, statusOfExitCode, unsupportedOutcome } from "./checks/runs.ts";
+
+// Parts of the agent: servers among the members, replication from the primary.
+
 export * from "./leader/replication.ts";
 export { serverOf } from "./members/servers.ts";
 
@@ -250,7 +256,7 @@ export { type SharedTurns, Turns } from "../time/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
 export { filterBudget } from "../types/budget.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
-export { rejected } from "../types/errors.ts";
+export { badRequest, rejected } from "../types/errors.ts";
 export { FairSemaphore } from "../types/fair-semaphore.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";

@@ -237,6 +237,7 @@ function checks(values: Values) {
       .elements("services")
       .map((service) => expandServiceAddresses(serviceFromFile(service, values.errors), values.filled)),
     checks: values.elements("checks").map((check) => expandCheckAddresses(checkFromFile(check, values.errors), values.filled)),
+    allowRemoteCheckTypes: values.list("allow_remote_check_types"),
     enableScriptChecks: scripts,
     enableLocalScriptChecks: values.flag("enable_local_script_checks", scripts),
     checkUpdateInterval: values.millis("check_update_interval"),

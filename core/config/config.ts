@@ -118,6 +118,8 @@ export interface AgentConfig {
   readonly checks: readonly CheckDefinition[];
   readonly enableScriptChecks: boolean;
   readonly enableLocalScriptChecks: boolean;
+  /** The check types of plugins that callers of the HTTP API may use. */
+  readonly allowRemoteCheckTypes: readonly string[];
   readonly checkUpdateInterval: Millis;
   readonly checkOutputMaxSize: number;
   readonly discardCheckOutput: boolean;

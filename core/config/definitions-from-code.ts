@@ -14,7 +14,7 @@ import { decodeDefinition, type Settings } from "./schema/decode.ts";
 type DurationKey = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
 
 /** A check as in a configuration file. A duration is a text such as "10s", or milliseconds. */
-export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, DurationKey> & Record<DurationKey, Duration>>;
+export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, DurationKey | "isLocal"> & Record<DurationKey, Duration>>;
 
 /** A service as in a configuration file. */
 export interface ServiceDefinitionInput

@@ -64,6 +64,7 @@ export function checkFromFile(check: Settings, errors: string[]): CheckDefinitio
   const definition = readCheckDefinition({ script_args: check.get("args"), ...Object.fromEntries(check) });
   for (const { key, alias } of durations) definition[key] = duration(alias);
   definition.h2pingUseTls = definition.h2ping !== "" && check.get("h2ping_use_tls") !== false;
+  if (definition.type) definition.isLocal = true;
   return definition;
 }
 

@@ -44,6 +44,26 @@ export function parseHcl(text: string): HclObject {
   return decodeObject(finish(parseHclFile(text)), {}, "root", undefined);
 }
 
+/** The lists that stand for blocks, as opposed to those that were written in brackets. */
+const blockLists = new WeakSet<HclValue[]>();
+
+function blockList(blocks: HclValue[]): HclValue[] {
+  blockLists.add(blocks);
+  return blocks;
+}
+
+/**
+ * Returns a part of {@link parseHcl}'s result as its author would have written it in JSON: a single
+ * block is an object. Repeated blocks, and lists in brackets of any length, stay lists.
+ */
+export function unwrapBlocks(value: HclValue): HclValue {
+  if (typeof value !== "object" || value === null) return value;
+  if (!Array.isArray(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unwrapBlocks(item)]));
+
+  const isSingleBlock = blockLists.has(value) && value.length === 1;
+  return isSingleBlock ? unwrapBlocks(value[0] as HclValue) : value.map(unwrapBlocks);
+}
+
 function jsonObject(text: string): HclObject {
   try {
     return parseJson(text) as HclObject;
@@ -76,7 +96,7 @@ function decodeObject(items: readonly HclItem[], into: HclObject, name: string, 
  * own.
  */
 function decodeLabelled(items: readonly HclItem[], before: HclValue | undefined, name: string): HclValue {
-  const list = Array.isArray(before) ? before : [];
+  const list = Array.isArray(before) ? before : blockList([]);
   items.forEach((item, at) => {
     list.push(decodeObject([item], {}, `${name}[${at}]`, undefined));
   });
@@ -104,7 +124,7 @@ function decodeNode(node: HclNode, before: HclValue | undefined, name: string, i
   switch (node.kind) {
     case "object":
       refuseUnless(before === undefined, node, name, before);
-      return inList ? decodeObject(node.items, {}, name, node) : [decodeObject(node.items, {}, `${name}[0]`, node)];
+      return inList ? decodeObject(node.items, {}, name, node) : blockList([decodeObject(node.items, {}, `${name}[0]`, node)]);
     case "list":
       refuseUnless(before === undefined, node, name, before);
       return node.nodes.map((element, at) => decodeNode(element, undefined, `${name}[${at}]`, true));

@@ -46,6 +46,7 @@ const typeNames = {
   duration: "Duration",
   strings: "List of strings",
   map: "Map of strings",
+  data: "Object",
   listMap: "Map of lists of strings",
   object: "Block",
   objects: "List of blocks",
@@ -59,7 +60,7 @@ const prefaces = {
   "Older names": "Files for earlier releases of Consul have these keys. They still work.",
   "Service definitions": `A block \`service\`, and each element of \`services\`, has these keys. A reload applies all of them.`,
   "Check definitions": `A block \`check\`, and each element of \`checks\`, has these keys, both at the top of a file and in a
-    service. One of \`http\`, \`tcp\`, \`udp\`, \`grpc\`, \`h2ping\`, \`args\`, \`os_service\`, \`ttl\`, \`alias_service\` and
+    service. One of \`http\`, \`tcp\`, \`udp\`, \`grpc\`, \`h2ping\`, \`args\`, \`os_service\`, \`type\`, \`ttl\`, \`alias_service\` and
     \`alias_node\` decides the kind of the check. A reload applies all keys.`,
   "Keys without effect": `The agent accepts these keys, so that files for Consul load.
     [Differences from Consul](differences.md#keys-without-effect) gives the reasons.`,

@@ -5,7 +5,16 @@
 // and from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
 
 /** Parts of the server that can be deleted. They may import the two files internal.ts. */
-const builtInFeatures = ["acl", "connect", "prepared-queries", "join-codes", "repair", "grpc"];
+const builtInFeatures = [
+  "acl",
+  "connect",
+  "prepared-queries",
+  "join-codes",
+  "repair",
+  "grpc",
+  "docker-check",
+  "os-service-check",
+];
 /** These plugins can be deleted, too, and use only the public interface. */
 const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule", "kubernetes-sync"];
 const optional = [...builtInFeatures, ...publicOnly];

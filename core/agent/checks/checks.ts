@@ -13,7 +13,7 @@
  *
  *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2
- *               os-service.ts  docker.ts          alias.ts
+ *               plugin-types.ts  those of plugins  alias.ts
  *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
@@ -24,6 +24,7 @@
  */
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Machine } from "../../machine.ts";
+import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
 import { assert, unreachable } from "../../types/errors.ts";
@@ -53,21 +54,6 @@ export type ChecksMachineInput =
   | { readonly kind: "resume"; readonly id: string; readonly persistedStatus: PersistedStatus }
   /** A local check, a service or a followed node changed, so aliases may have another status. */
   | { readonly kind: "localChanged" };
-
-export interface CheckOutcome {
-  readonly status: CheckStatus;
-  readonly output: string;
-  /**
-   * True if the outcome takes effect at once. Thresholds are for what a service answered, not for a
-   * script that could not start or end.
-   */
-  readonly certain: boolean;
-  /**
-   * Set if this machine had no file descriptor or memory to spare for the check. That says nothing
-   * about the service, so it counts only after it has happened ten times in a row.
-   */
-  readonly isExcused?: boolean;
-}
 
 export interface CheckRunRequest {
   /** The driver returns this number with the outcome. */
@@ -183,7 +169,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     const { plan, criticalSince } = entry;
     const expires = plan.kind === "ttl" && entry.heapAt >= 0 ? entry.at : undefined;
     const due = Math.min(expires ?? Infinity, (criticalSince ?? Infinity) + plan.reapAfter + reapInterval);
-    if (plan.kind !== "http") return { expires, criticalSince, due: due === Infinity ? undefined : due };
+    if (!runsFromAlarm(plan)) return { expires, criticalSince, due: due === Infinity ? undefined : due };
     // Requests wait for an alarm that is due, so a run that has begun moves it at once.
     const nextRun = entry.run === 0 ? entry.at : entry.at + plan.timeout + plan.interval;
     const counts = { successes: entry.successes, failures: entry.failures };
@@ -397,7 +383,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     this.#results.push({ id, status: persistedStatus.status, output: persistedStatus.output, cause: "update" });
     entry.criticalSince = criticalSince ?? (expires !== undefined && expires <= now ? expires : undefined);
     this.#reapAt = now;
-    if (entry.plan.kind === "http" && entry.run === 0 && persistedStatus.nextRun !== undefined) {
+    if (runsFromAlarm(entry.plan) && entry.run === 0 && persistedStatus.nextRun !== undefined) {
       Object.assign(entry, persistedStatus.counts);
       this.#schedule(entry, Math.max(now, Math.min(persistedStatus.nextRun, now + entry.plan.interval)));
     }
@@ -450,6 +436,11 @@ function count(entry: Entry, status: CheckStatus): void {
 function aligned({ kind, interval }: Pick<CheckPlan, "kind"> & { readonly interval: Millis }, at: Millis): Millis {
   const tick = ticks.find((length) => length <= interval / 20);
   return tick === undefined || isProcess(kind) ? at : Math.round(at / tick) * tick;
+}
+
+/** Runtimes with alarms have no sockets or processes, so only these kinds can run there. */
+function runsFromAlarm(plan: CheckPlan): plan is CheckPlan & { readonly kind: "http" | "plugin" } {
+  return plan.kind === "http" || plan.kind === "plugin";
 }
 
 /** Returns whether a check of this kind starts a process. */

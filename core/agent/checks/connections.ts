@@ -3,14 +3,14 @@
  * and UDP. Each function returns the result in Consul's words, and never rejects.
  */
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { CheckOutcome } from "./checks.ts";
 import { Http2Connection, type Http2Response } from "./http2.ts";
-import { failureOutcome, parseDialAddress, type RunDependencies, type RunLimits, unsupportedOutcome } from "./runs.ts";
+import { failureOutcome, parseDialAddress, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and ends a handshake of TLS. */
 export async function runSecureTcp(

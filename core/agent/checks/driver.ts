@@ -6,6 +6,7 @@
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -22,28 +23,21 @@ import {
   RemoteAlias,
   type WatchNode,
 } from "./alias.ts";
-import {
-  type CheckOutcome,
-  type CheckResult,
-  type CheckRunRequest,
-  type CheckRunStats,
-  ChecksMachine,
-  type ChecksMachineInput,
-} from "./checks.ts";
+import { type CheckResult, type CheckRunRequest, type CheckRunStats, ChecksMachine, type ChecksMachineInput } from "./checks.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
-import { runDocker } from "./docker.ts";
 import { OnDemandRuns } from "./on-demand.ts";
-import { runOsService } from "./os-service.ts";
 import { timedOutOutput, truncateOutput } from "./output.ts";
 import { PersistedStatuses } from "./persisted-status.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
-import { type RunDependencies, type RunLimits, runHttp, runScript, runTcp } from "./runs.ts";
+import type { PluginCheckTypes } from "./plugin-types.ts";
+import { type RunDependencies, runHttp, runScript, runTcp } from "./runs.ts";
 
 export interface ChecksDriverOptions extends RunDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly alarms?: Alarms;
+  readonly pluginTypes: PluginCheckTypes;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
   /** The state that alias checks depend on. */
@@ -64,7 +58,7 @@ const aliasPollInterval: Millis = 1000;
  */
 const dyingTime: Millis = 5000;
 
-type Runner = (ports: RunDependencies, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
+type Runner = (ports: ChecksDriverOptions, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
 
 /** Runs a check of each kind once. */
 const runners: Readonly<Record<Exclude<CheckRunRequest["kind"], "alias">, Runner>> = {
@@ -73,9 +67,10 @@ const runners: Readonly<Record<Exclude<CheckRunRequest["kind"], "alias">, Runner
   grpc: runGrpc,
   udp: runUdp,
   h2ping: runHttp2Ping,
-  os_service: runOsService,
-  docker: runDocker,
+  os_service: ({ pluginTypes }, definition, limits) => pluginTypes.runBuiltIn("os_service", definition, limits),
+  docker: ({ pluginTypes }, definition, limits) => pluginTypes.runBuiltIn("docker", definition, limits),
   script: runScript,
+  plugin: ({ pluginTypes }, definition, limits) => pluginTypes.run(definition, limits),
 };
 
 export class ChecksDriver {

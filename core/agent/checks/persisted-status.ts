@@ -9,7 +9,7 @@ export interface CheckTimerState {
   readonly criticalSince: Millis | undefined;
   /** By this time the check has expired or its service is reaped, unless a result comes first. */
   readonly due: Millis | undefined;
-  /** For an HTTP check: its next run, and the equal results in a row that its thresholds count. */
+  /** For a check that alarms run: its next run, and the results that its thresholds count. */
   readonly nextRun?: Millis | undefined;
   readonly counts?: { readonly successes: number; readonly failures: number };
 }

@@ -7,7 +7,8 @@ import type { Millis } from "../../types/ids.ts";
 
 export type CheckPlan =
   | (PlanHead & { readonly kind: "ttl"; readonly ttl: Millis })
-  | (PlanHead & Repeated & { readonly kind: "http" | "tcp" | "grpc" | "udp" | "h2ping" | "os_service" | "docker" | "script" })
+  | (PlanHead &
+      Repeated & { readonly kind: "http" | "tcp" | "grpc" | "udp" | "h2ping" | "os_service" | "docker" | "script" | "plugin" })
   | (PlanHead & { readonly kind: "alias" });
 
 interface PlanHead {
@@ -59,6 +60,7 @@ export function planCheck(definition: CheckDefinition): CheckPlan | undefined {
     case "os_service":
     case "docker":
     case "script":
+    case "plugin":
       return {
         ...head,
         kind,

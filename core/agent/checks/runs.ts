@@ -4,13 +4,11 @@ import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { redactUrl } from "../../go/http-url.ts";
 import { splitHostPort } from "../../go/ip.ts";
+import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import type { Address } from "../../ports/net.ts";
 import { text, utf8 } from "../../types/bytes.ts";
-import type { Cancel } from "../../types/cancel.ts";
 import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
-import type { CheckOutcome } from "./checks.ts";
 import { scriptOutput, tailOutput, timedOutOutput } from "./output.ts";
 
 export interface RunDependencies {
@@ -23,12 +21,6 @@ export interface RunDependencies {
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;
   readonly host?: Pick<Host, "env" | "dockerHost" | "serviceQuery">;
-}
-
-export interface RunLimits {
-  readonly timeout: Millis;
-  readonly outputBytesMax: number;
-  readonly cancel: Cancel;
 }
 
 /** How much of a response's body is read, to keep its last few kilobytes. */

@@ -10,6 +10,7 @@ import type { CheckFields, ServiceAddress, ServiceFields } from "../../catalog/m
 import type { AgentConfig } from "../../config/config.ts";
 import { reportedCheckType } from "../../config/definitions/check-kind.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarOf } from "../../config/definitions/sidecar.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { omit } from "../../schema/table.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
@@ -133,4 +134,13 @@ export function sidecarPort(id: string, holders: SidecarPortUsage, { sidecarMin,
 function noPort(reason: string): AgentError {
   const message = `Bad request: Invalid SidecarService: no port provided for sidecar_service and ${reason}`;
   return rejected(message);
+}
+
+/** The checks with a `type` in the configuration files, with the IDs that they will have. */
+export function pluginChecksInFiles({ services, checks }: Pick<AgentConfig, "services" | "checks">): readonly CheckDefinition[] {
+  // The port of a sidecar has no effect on the IDs.
+  const sidecars = services.flatMap((service) => sidecarOf(service, () => 0) ?? []);
+  const ofServices = [...services, ...sidecars].flatMap((service) => checksOf(service, serviceFields(service)));
+  const standalone = checks.map((check) => ({ ...check, id: check.id || check.name }));
+  return [...ofServices, ...standalone].filter((check) => check.type);
 }

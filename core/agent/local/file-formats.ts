@@ -76,7 +76,7 @@ export function parseServiceFile({ Service: given, ...others }: JsonObject): Per
 }
 
 /** Consul's `ChkType`. The file has the other fields beside it. */
-const checkType = shapeVariant(checkDefinitionTable, { ID: null, ServiceID: null, Token: null, Status: null });
+const checkType = shapeVariant(checkDefinitionTable, { ID: null, ServiceID: null, Token: null, Status: null, Settings: null });
 const readCheckType = wireReader(checkType);
 /** Rounding must not carry the longest duration beyond Go's 64 bits. */
 const nanosecondsMax = 9.223372036e18;
@@ -92,16 +92,22 @@ export function checkFileJson(definition: CheckDefinition, record: CheckRecord):
     Check: asJson(encodeCheck(record)),
     ChkType: isMaintenance ? null : withoutEmpty(runs),
     Token: definition.token,
-    Source: isMaintenance ? "local" : "remote",
+    Source: isMaintenance || definition.isLocal ? "local" : "remote",
+    // Beside `ChkType`, whose codec could not read back deeply nested settings.
+    ...(definition.settings && { Settings: definition.settings }),
   };
 }
 
-export function parseCheckFile({ Check: given, ...others }: JsonObject): PersistedItem<CheckDefinition> {
+export function parseCheckFile({ Check: given, Settings: settings, ...others }: JsonObject): PersistedItem<CheckDefinition> {
   const { checkId: id, name, notes, serviceId } = decodeCheck(localFields(given));
   if (id === "") throw new Malformed("the check has no ID");
   const file = asFields(others);
+  const runs = readCheckType(file.fields("ChkType"));
+  const isLocal = runs.type !== undefined && file.text("Source") === "local";
   const item = checkDefinition({
-    ...readCheckType(file.fields("ChkType")),
+    ...runs,
+    ...(isObject(settings) && { settings }),
+    ...(isLocal && { isLocal }),
     id,
     name,
     notes,

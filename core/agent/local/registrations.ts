@@ -21,10 +21,11 @@ import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/mode
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { checkDefinition } from "../../config/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { allChecksOf, type CheckDefinition, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../../config/definitions/sidecar.ts";
 import { validateCheckDefinition, validateCheckType, validateServiceDefinition } from "../../config/definitions/validate.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import type { CheckProblem } from "../../plugin/check-types.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
@@ -33,10 +34,12 @@ import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.
 import { NameMap, sameName } from "../../types/names.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
+import type { PluginCheckTypes } from "../checks/plugin-types.ts";
 import type { CentralConfig } from "./central-config.ts";
 import {
   checksOf,
   initialCheckFields,
+  pluginChecksInFiles,
   requireScriptAllowed,
   type SidecarPortUsage,
   serviceFields,
@@ -61,6 +64,7 @@ export interface RegistrationsOptions {
   readonly state: LocalState;
   readonly config: () => AgentConfig;
   readonly hooks: Hooks;
+  readonly pluginTypes: PluginCheckTypes;
   readonly logger: Logger;
   readonly clock: Clock;
   readonly random: Random;
@@ -122,6 +126,9 @@ export class Registrations implements LocalApi {
     options: { readonly replaceExistingChecks?: boolean; readonly permit?: PermissionGuard } = {},
   ): Promise<void> {
     refuseIf(validateServiceDefinition(given));
+    const pluginChecks = allChecksOf(given).filter((check) => check.type);
+    if (pluginChecks.length > 0) await this.#requireRunnable(pluginChecks);
+
     const replacesChecks = options.replaceExistingChecks === true;
     let ids: readonly string[] = [];
     const register = (files: FileChanges): void => {
@@ -143,6 +150,8 @@ export class Registrations implements LocalApi {
 
   async registerCheck(given: CheckDefinition, permit?: PermissionGuard): Promise<void> {
     refuseIf(validateCheckDefinition(given));
+    if (given.type) await this.#requireRunnable([given]);
+
     const sent = () => this.#sent(this.#checkKey(idOf(given)));
     return this.#change((files) => this.#registerCheck(files, given), permit, sent);
   }
@@ -156,6 +165,12 @@ export class Registrations implements LocalApi {
     const keys = kind === "service" ? [this.#serviceKey(id), this.#serviceKey(sidecarName(id))] : [this.#checkKey(id)];
     await this.#commits.add((files) => files.dependOn(keys[0] as string));
     await this.#sent(...keys);
+  }
+
+  /** Runs before a change takes its turn, so that a slow plugin delays no other registration. */
+  async #requireRunnable(checks: readonly CheckDefinition[]): Promise<void> {
+    const [problem] = (await this.#options.pluginTypes.problems(checks)).values();
+    if (problem !== undefined) throw badRequest(`Invalid check: ${problem.message}`);
   }
 
   /** Waits for `sent` also if the disk has failed, because the catalog gets the change anyway. */
@@ -442,6 +457,7 @@ export class Registrations implements LocalApi {
       for (const definition of (await persisted?.services()) ?? []) this.#loadKeptService(files, definition);
       const checks = (await persisted?.checks()) ?? [];
       const ttlStates = (await persisted?.ttlStates()) ?? [];
+      const fileProblems = await this.#validatePluginChecksInFiles();
       const kept = new Map(this.#state.services);
       const obsolete = this.#applyFiles(this.#acceptFiles(""));
       const disowned = new Set(checks.filter((check) => this.#isDisowned(check, kept)).map(({ id }) => id));
@@ -452,6 +468,10 @@ export class Registrations implements LocalApi {
       this.#savesTtlStates = persisted !== undefined;
       forget(files, obsolete);
       this.#runner?.resume();
+
+      const restored = checks.filter(({ id }) => this.#state.checks.get(id)?.isFromFile === false);
+      this.#reportProblems(fileProblems);
+      this.#reportProblems(await this.#options.pluginTypes.problems(restored));
     });
   }
 
@@ -461,7 +481,33 @@ export class Registrations implements LocalApi {
    * 1.8 keeps only the definitions before the wrong one. Rejects with `config-invalid`.
    */
   reloadAll(): Promise<void> {
-    return this.#commits.alone(async (files) => forget(files, this.#applyFiles(this.#acceptFiles("Failed reloading "))));
+    return this.#commits.alone(async (files) => {
+      const problems = await this.#validatePluginChecksInFiles();
+      forget(files, this.#applyFiles(this.#acceptFiles("Failed reloading ")));
+      this.#reportProblems(problems);
+    });
+  }
+
+  /**
+   * Rejects with `config-invalid` for wrong settings. Returns the checks whose plugin is missing or
+   * has failed, which must not keep the agent from starting or reloading.
+   */
+  async #validatePluginChecksInFiles(): Promise<ReadonlyMap<CheckDefinition, CheckProblem>> {
+    const problems = await this.#options.pluginTypes.problems(pluginChecksInFiles(this.#options.config()));
+    for (const [{ id }, { kind, message }] of problems)
+      if (kind === "invalid") throw invalid(`Failed to register check '${id}': ${message}`);
+    return problems;
+  }
+
+  /** The first run would report the same, but up to an interval later. */
+  #reportProblems(problems: ReadonlyMap<CheckDefinition, CheckProblem>): void {
+    for (const [{ id, type }, { message }] of problems) {
+      const isOverridden = this.#state.checks.get(id)?.check.type !== type;
+      if (isOverridden) continue;
+
+      this.#options.logger.log("warn", "Check cannot run", { check: id, error: message });
+      this.onCheckResult(id, "critical", message);
+    }
   }
 
   /** Ends all checks at once. Resolves when the disk has all changes, or has refused them again. */
@@ -490,7 +536,7 @@ export class Registrations implements LocalApi {
     const earlier = new Map<string, number>();
     const accepted = this.#options.config().services.map((definition) => {
       const id = idOf(definition);
-      for (const error of [...definition.checks, ...(definition.sidecar?.checks ?? [])].map(validateCheckType))
+      for (const error of allChecksOf(definition).map(validateCheckType))
         if (error !== undefined) throw invalid(`Failed to validate checks for service ${JSON.stringify(id)}: ${error}`);
       const sidecar = definition.sidecar && this.#state.services.get(sidecarName(id))?.service;
       if (sidecar !== undefined) earlier.set(sidecar.id, sidecar.port);

@@ -11,7 +11,7 @@ export function redactDefinition(type: string, definition: CheckDefinition | und
   if (definition === undefined || plan === undefined) return none;
   return {
     ...none,
-    type: plan.kind,
+    type: definition.type || plan.kind,
     target: targetOf(plan.kind, definition),
     ...(plan.kind === "http" && { method: definition.method || "GET" }),
     ...(plan.kind === "ttl" && { ttl: plan.ttl }),
@@ -38,6 +38,7 @@ function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string 
     case "alias":
       return definition.aliasService || definition.aliasNode;
     case "ttl":
+    case "plugin":
       return "";
     default:
       return unreachable(kind);

@@ -18,10 +18,13 @@ export type CheckKind =
   | "docker"
   | "script"
   | "alias"
+  /** The definition names a type that a plugin provides. */
+  | "plugin"
   /** None of them. Only others set the status of such a check. */
   | "";
 
 type Field =
+  | "type"
   | "ttl"
   | "interval"
   | "http"
@@ -50,10 +53,14 @@ const isKind: Readonly<Record<Exclude<CheckKind, "">, (has: Has) => boolean>> = 
   docker: (has) => has("dockerContainerId") && has("args") && has("interval"),
   script: (has) => has("args"),
   alias: (has) => has("aliasNode") || has("aliasService"),
+  plugin: (has) => has("type") && has("interval"),
 };
 
-const runOrder = ["ttl", "http", "tcp", "grpc", "udp", "h2ping", "os_service", "docker", "script", "alias"] as const;
+const runOrder = ["ttl", "http", "tcp", "grpc", "udp", "h2ping", "os_service", "docker", "script", "alias", "plugin"] as const;
 const typeOrder = ["grpc", "http", "ttl", "tcp", "udp", "alias", "docker", "script", "h2ping", "os_service"] as const;
+
+/** The agent and the catalog give these types a meaning, so `type` cannot name them. */
+export const reservedCheckTypes: readonly string[] = [...typeOrder, "maintenance", "session", "serf"];
 
 /** The kind of check that an agent runs. */
 export function checkKind(definition: CheckDefinition): CheckKind {
@@ -68,8 +75,8 @@ export function shadowedCheckKinds(definition: CheckDefinition): readonly CheckK
 }
 
 /** The type that the agent and the catalog show. */
-export function reportedCheckType(definition: CheckDefinition): CheckKind {
-  return first(typeOrder, (field) => isSet(definition[field]));
+export function reportedCheckType(definition: CheckDefinition): string {
+  return definition.type || first(typeOrder, (field) => isSet(definition[field]));
 }
 
 /**

@@ -9,6 +9,7 @@
  */
 import type { ServiceFields, ServicePort, Weights } from "../../catalog/model/records.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { JsonObject } from "../../types/json.ts";
 
 export interface ServiceDefinition extends Omit<ServiceFields, "service" | "ports" | "weights"> {
   /** "" means that the ID is the name. */
@@ -71,6 +72,17 @@ export interface CheckDefinition {
   readonly deregisterCriticalServiceAfter: Millis;
   /** In bytes. 0 means the agent's `check_output_max_size`. */
   readonly outputMaxSize: number;
+  /** A check type that a plugin provides, such as "redis". */
+  readonly type?: string;
+  /** The input of that type. It may hold passwords, so it never leaves the agent. */
+  readonly settings?: JsonObject;
+  /** Set if a check with a `type` comes from a file or from the program that embeds the agent. */
+  readonly isLocal?: true;
+}
+
+/** The checks of a service and of its sidecar. */
+export function allChecksOf({ checks, sidecar }: ServiceDefinition): readonly CheckDefinition[] {
+  return [...checks, ...(sidecar?.checks ?? [])];
 }
 
 /** A check without an ID of its own gets `service:ID`, or `service:ID:N` if there are several. */

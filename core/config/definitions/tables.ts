@@ -4,7 +4,7 @@
  */
 import { serviceColumns, servicePortShape, weightsShape } from "../../catalog/model/record-tables.ts";
 import { jsonReader } from "../../schema/read.ts";
-import { anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
+import { addedAfterConsul18, anything, flag, int, list, map, millis, pointer, snakeCase, text } from "../../schema/schema.ts";
 import { field, internalColumn, omit, type RecordShape, table } from "../../schema/table.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
@@ -43,6 +43,9 @@ export const checkDefinitionTable = table<CheckDefinition>("structs.CheckDefinit
   failuresBeforeCritical: field("FailuresBeforeCritical", int),
   deregisterCriticalServiceAfter: field("DeregisterCriticalServiceAfter", millis),
   outputMaxSize: field("OutputMaxSize", int),
+  type: field("Type", addedAfterConsul18(text)),
+  settings: field("Settings", addedAfterConsul18(map(anything))),
+  isLocal: internalColumn(flag),
 });
 
 export const serviceDefinitionTable = table<ServiceDefinition>("structs.ServiceDefinition", {

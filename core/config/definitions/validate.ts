@@ -7,6 +7,7 @@ import type { Weights } from "../../catalog/model/records.ts";
 import { validateMetadata } from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError } from "../../go/text.ts";
+import { reservedCheckTypes } from "./check-kind.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
@@ -47,6 +48,9 @@ export function validateCheckType(check: CheckDefinition): string | undefined {
   const alias = check.aliasNode !== "" || check.aliasService !== "";
   if (![check.interval, check.ttl, check.timeout, check.deregisterCriticalServiceAfter].every(Number.isFinite))
     return "Durations must be numbers of milliseconds";
+  const hasBuiltInKind = byInterval || alias || check.ttl > 0 || check.dockerContainerId !== "";
+  const pluginError = validatePluginFields(check, hasBuiltInKind);
+  if (pluginError !== undefined) return pluginError;
   if (check.interval > 0 && check.ttl > 0) return "Interval and TTL cannot both be specified";
   if (byInterval && check.interval <= 0)
     return [udp, h2ping, osService].every((target) => target === "")
@@ -54,11 +58,28 @@ export function validateCheckType(check: CheckDefinition): string | undefined {
       : "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks";
   if (alias && byInterval) return "Interval cannot be set for Alias checks";
   if (alias && check.ttl > 0) return "TTL must be not be set for Alias checks";
-  if (!byInterval && !alias && check.ttl <= 0) return "TTL must be > 0 for TTL checks";
+  if (!byInterval && !alias && !check.type && check.ttl <= 0) return "TTL must be > 0 for TTL checks";
   if (check.outputMaxSize < 0) return "MaxOutputMaxSize must be positive";
   if (check.failuresBeforeWarning > check.failuresBeforeCritical)
     return "FailuresBeforeWarning can't be higher than FailuresBeforeCritical";
   return undefined;
+}
+
+function validatePluginFields({ type, settings, interval }: CheckDefinition, hasBuiltInKind: boolean): string | undefined {
+  if (!type) return settings === undefined ? undefined : "Settings need a Type, which names the check type of a plugin";
+  if (hasBuiltInKind)
+    return "Type names the check type of a plugin, and cannot be combined with HTTP, TCP, TTL or another kind of check";
+
+  const nameError = validateCheckTypeName(type);
+  if (nameError !== undefined) return `Type ${nameError}`;
+  return interval > 0 ? undefined : `Interval must be > 0 for checks of type "${type}"`;
+}
+
+/** The text continues a sentence whose subject is the name's field. */
+export function validateCheckTypeName(name: string): string | undefined {
+  if (reservedCheckTypes.includes(name)) return `cannot be "${name}", which is built in and not the type of a plugin`;
+  if (/^[a-z][a-z0-9_-]{0,63}$/.test(name)) return undefined;
+  return 'must begin with a letter, and have at most 64 lower-case letters, digits, "-" and "_"';
 }
 
 const weightMax = 65535;

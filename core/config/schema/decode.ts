@@ -8,7 +8,7 @@
  */
 
 import { setOwnProperty } from "../../go/text.ts";
-import type { HclObject, HclValue } from "../../hcl/hcl.ts";
+import { type HclObject, type HclValue, unwrapBlocks } from "../../hcl/hcl.ts";
 import { messageOf } from "../../types/errors.ts";
 import { nearestName, period, port, type Rule } from "../../types/rules.ts";
 import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
@@ -284,6 +284,10 @@ class Decoder {
       case "object": {
         const value = this.#map(raw, path);
         return value === undefined ? undefined : unwrapAll(value);
+      }
+      case "data": {
+        const value = this.#map(raw, path);
+        return value === undefined ? undefined : (unwrapBlocks(value) as HclObject);
       }
       case "objects":
         return this.#list(raw, path).map((value, at) => unwrapAll(this.#map(value, `${path}[${at}]`) ?? {}));

@@ -16,6 +16,8 @@ export type DefinitionKeyType =
   | "map"
   | "object"
   | "objects"
+  /** An object for a plugin's schema. Unlike in "object", a list of one element stays a list. */
+  | "data"
   /** A map of lists of strings. */
   | "listMap"
   | "check"
@@ -47,7 +49,7 @@ const skippedFields = ["ParsedFromCheck", "CentrallyConfigured", "SidecarService
 export const checkKeys: readonly DefinitionKeyRow[] = [
   ...structKeys("", checkDefinitionTable).map(({ key, type }) => ({
     key: key === "script_args" ? "args" : key,
-    type,
+    type: key === "settings" ? "data" : type,
     ...(keysWithAlias.includes(key) && { aliases: [key.replaceAll("_", "")] }),
   })),
   ...tenancyKeys,

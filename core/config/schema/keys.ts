@@ -198,6 +198,7 @@ const rows = [
   ["enable_central_service_config", "bool", true, "no", "built"],
   ["enable_debug", "bool", false, "no", "built"],
   ["enable_script_checks", "bool", false, "no", "built", "enable-script-checks"],
+  ["allow_remote_check_types", "strings", [], "no", "built"],
   ["enable_local_script_checks", "bool", none, "no", "built", "enable-local-script-checks"],
   ["enable_syslog", "bool", false, "no", "built", "syslog"],
   ["encrypt", "string", "", "no", "built", "encrypt"],

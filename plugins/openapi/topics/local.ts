@@ -76,6 +76,8 @@ const checkNotes = {
   HTTP: "A URL to request. 2xx passes, 429 warns, and all else is critical.",
   TCP: "A `host:port` to connect to.",
   GRPC: "A `host:port`, or `host:port/service`, to ask by gRPC's health protocol.",
+  Type: "A check type of a plugin. That plugin, or the agent's `allow_remote_check_types`, must allow it.",
+  Settings: "The settings of that type, which its plugin validates. No response contains them.",
   Interval: "The time between two runs.",
   TTL: "Makes a check that the application updates. It becomes critical after this time without an update.",
   AliasService: "Makes a check that copies the health of the instance with this ID.",

@@ -107,6 +107,10 @@ Check definitions:
   check.docker_container_id: Runs `check.args` in this Docker container.
   check.shell: Is accepted for Docker checks, and has no effect, because `check.args` names the program.
   check.os_service: A service of systemd, launchd or Windows that must be running.
+  check.type: A [check type that a plugin provides](../guides/plugin-checks.md), such as `redis`. It
+    needs `interval`, and cannot be combined with another kind of check.
+  check.settings: The settings of that type, which its plugin validates. They stay on this agent, and
+    no API returns them.
   check.ttl: Makes a check that the application updates itself, for example with
     `/v1/agent/check/pass/ID`. It becomes critical after this long without an update.
   check.alias_service: Makes a check that mirrors the health of the instance with this ID.

@@ -181,6 +181,9 @@ Services, checks and watches:
   enable_script_checks: Allows checks that run a command, including those registered over HTTP. Anyone
     who may register a check can then run commands as the agent, so prefer
     `enable_local_script_checks`.
+  allow_remote_check_types: The [check types of plugins](../guides/plugin-checks.md) that may be
+    registered over HTTP, in addition to those whose plugin allows it. Anyone who may register a
+    check can then run these types as the agent, with settings of their choice.
   check_output_max_size: The number of bytes of a check's output that are kept.
   check_update_interval: Delays the write to the catalog when only the output of a check has changed,
     by 0.5 to 1.5 times this duration. A new status is written at once, and with 0 so is new output.

@@ -585,6 +585,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   uiDir: "",
   uiDashboards: {},
   uiContentPath: "/ui/",
+  allowRemoteCheckTypes: [],
   enableScriptChecks: false,
   enableLocalScriptChecks: false,
   checkUpdateInterval: 300_000,

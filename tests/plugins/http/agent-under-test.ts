@@ -32,6 +32,7 @@ import type { HttpApp } from "../../../plugins/http/app.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
 import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
+import { noPluginTypes } from "../../core/agent/checks/script.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -217,6 +218,7 @@ function createLocal(config: AgentConfig, clock: VirtualClock, logger: Logger, a
   const state = new LocalState({ wall: () => 0 });
   const random = { uint32: () => 0, fork: () => random };
   const registrations = new Registrations({
+    pluginTypes: noPluginTypes,
     state,
     config: () => config,
     hooks: createHooks(() => {}),

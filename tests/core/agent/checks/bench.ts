@@ -2,14 +2,18 @@
 
 import type { WatchNode } from "../../../../core/agent/checks/alias.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
+import { PluginCheckTypes } from "../../../../core/agent/checks/plugin-types.ts";
 import type { LocalCheck, LocalService } from "../../../../core/api/local.ts";
 import type { CheckFields } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
+import type { InternalCheckType } from "../../../../core/plugin/check-types.ts";
 import type { HttpClientRequest, HttpClientResponse, Logger, ProcessCommand, ProcessResult } from "../../../../core/ports/mod.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { type Bytes, utf8 } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
+import { dockerCheckPlugin } from "../../../../plugins/docker-check/plugin.ts";
+import { osServiceCheckPlugin } from "../../../../plugins/os-service-check/plugin.ts";
 import { FakeStream } from "../../../plugins/dns/fake-network.ts";
 import { assert } from "../../../support/harness.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -42,7 +46,9 @@ export class Bench {
       enabled: () => true,
       child: () => logger,
     };
-    this.runner = new ChecksDriver({
+    const types: InternalCheckType[] = [];
+    const options: ChecksDriverOptions = {
+      pluginTypes: new PluginCheckTypes({ types: () => types, allowedRemotely: [] }),
       metrics: { ...noMetrics, gauge: (name) => ({ set: (value) => this.gauges.set(name, value) }) },
       clock: this.clock,
       random: constantRandom(0.5),
@@ -81,7 +87,10 @@ export class Bench {
       },
       onReap: (serviceId, checkId) => this.reaped.push(`${serviceId} ${checkId}`),
       ...(ports as object),
-    });
+    };
+    const context = { runtime: options, extend: (_point: unknown, type: InternalCheckType) => types.push(type) };
+    for (const plugin of [dockerCheckPlugin, osServiceCheckPlugin]) plugin.setup(context as never);
+    this.runner = new ChecksDriver(options);
   }
 
   add(fields: Partial<CheckDefinition>): void {

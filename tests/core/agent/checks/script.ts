@@ -17,6 +17,7 @@
 
 import { ChecksMachine, type ChecksMachineInput } from "../../../../core/agent/checks/checks.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
+import { PluginCheckTypes } from "../../../../core/agent/checks/plugin-types.ts";
 import type { CheckStatus } from "../../../../core/catalog/model/records.ts";
 import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
@@ -135,3 +136,5 @@ function definitionOf(id: string, kind: string, options: readonly string[]): Che
     failuresBeforeCritical: Number(given["failures"] ?? 0),
   };
 }
+
+export const noPluginTypes = new PluginCheckTypes({ types: () => [], allowedRemotely: [] });

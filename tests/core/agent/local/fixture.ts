@@ -1,4 +1,5 @@
 /** An agent's registrations, checks, files and anti-entropy with a real catalog. */
+
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { MemoryFileStore } from "../../../../adapters/shared/memory.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
@@ -18,6 +19,7 @@ import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noPluginTypes } from "../checks/script.ts";
 
 const crypto = createCrypto();
 export const hour = 3_600_000;
@@ -152,6 +154,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const sync = new AntiEntropy({ ...ports, node: () => node, cluster, store: servers.store, tokens: { get: (kind) => kind } });
   const persisted = createLocalPersistence({ ...ports, files: disk, crypto });
   const local = new Registrations({
+    pluginTypes: noPluginTypes,
     ...surroundings,
     ...ports,
     config: () => config,

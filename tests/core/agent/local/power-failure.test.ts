@@ -1,4 +1,5 @@
 /** Registrations in the real file store, on a simulated disk that fails and loses power. */
+
 import { resolve } from "node:path";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { NodeFileStore } from "../../../../adapters/node-api/files.ts";
@@ -22,6 +23,7 @@ import { silent } from "../../../support/raft-driver.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { SimulatedFileSystem } from "../../../support/simulated-file-system.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
+import { noPluginTypes } from "../checks/script.ts";
 
 const root = resolve("/data");
 const crypto = createCrypto();
@@ -104,6 +106,7 @@ async function start(disk: SimulatedFileSystem, random: Random) {
   const [clock, state, files] = [new VirtualClock(), new LocalState({ wall: () => 0 }), new NodeFileStore(root, [], disk.calls)];
   const persisted = createLocalPersistence({ files, crypto, clock, logger: silent });
   const registrations = new Registrations({
+    pluginTypes: noPluginTypes,
     state,
     config: () => config,
     hooks: createHooks(() => {}),

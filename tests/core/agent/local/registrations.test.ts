@@ -1,4 +1,5 @@
 /** Registering services and checks with an agent whose disk is slow. */
+
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import type { LocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
@@ -9,7 +10,7 @@ import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";
-import { noCheck } from "../checks/script.ts";
+import { noCheck, noPluginTypes } from "../checks/script.ts";
 
 const web: ServiceDefinition = {
   kind: "",
@@ -51,6 +52,7 @@ function registrationsOver(
 ) {
   const state = new LocalState({ wall: () => 0 });
   const registrations = new Registrations({
+    pluginTypes: noPluginTypes,
     state,
     config: () => ({ nodeName: "n1", services: [], checks: [], ...config() }) as AgentConfig,
     hooks: createHooks(() => {}),

@@ -1,14 +1,14 @@
 /** Checks inside containers, against a daemon that answers as Docker does. */
 
-import type { CheckOutcome } from "../../../../core/agent/checks/checks.ts";
-import { runDocker } from "../../../../core/agent/checks/docker.ts";
-import type { HttpClientRequest } from "../../../../core/ports/mod.ts";
-import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { text, utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
-import { assert, describe, it } from "../../../support/harness.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
-import { noCheck } from "./script.ts";
+import type { CheckOutcome } from "../../../core/plugin/check-types.ts";
+import type { HttpClientRequest } from "../../../core/ports/mod.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { text, utf8 } from "../../../core/types/bytes.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { runDocker } from "../../../plugins/docker-check/plugin.ts";
+import { noCheck } from "../../core/agent/checks/script.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 
 type Responses = Readonly<Record<string, readonly [status: number, body: string]>>;
 

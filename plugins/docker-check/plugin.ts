@@ -3,13 +3,39 @@
  *
  *   create ──its ID──► start: the output ──► inspect: the exit code
  */
-import type { CheckDefinition } from "../../config/definitions/definitions.ts";
-import type { HttpClientRequest, HttpClientResponse } from "../../ports/mod.ts";
-import { type Bytes, concat, emptyBytes, text, utf8 } from "../../types/bytes.ts";
-import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
-import type { CheckOutcome } from "./checks.ts";
-import { scriptOutput, tailOutput } from "./output.ts";
-import { failureOutcome, type RunDependencies, type RunLimits, statusOfExitCode, unsupportedOutcome } from "./runs.ts";
+import {
+  badRequest,
+  type CheckDefinition,
+  type CheckOutcome,
+  checkTypes,
+  failureOutcome,
+  type RunDependencies,
+  type RunLimits,
+  rejected,
+  scriptOutput,
+  statusOfExitCode,
+  tailOutput,
+  unsupportedOutcome,
+} from "../../core/agent/internal.ts";
+import {
+  AgentError,
+  type Bytes,
+  concat,
+  emptyBytes,
+  type HttpClientRequest,
+  type HttpClientResponse,
+  messageOf,
+  type Plugin,
+  text,
+  utf8,
+} from "../../core/plugin/mod.ts";
+
+export const dockerCheckPlugin: Plugin = {
+  name: "docker-check",
+  setup({ runtime, extend }) {
+    extend(checkTypes, { name: "docker", run: (definition, limits) => runDocker(runtime, definition, limits) });
+  },
+};
 
 const usualHost = "unix:///var/run/docker.sock";
 /** Docker's own answers are short. */

@@ -1,9 +1,21 @@
 /** The state of a service of the operating system. Consul has such checks only on Windows. */
-import type { CheckDefinition } from "../../config/definitions/definitions.ts";
-import { text } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
-import type { CheckOutcome } from "./checks.ts";
-import { failureOutcome, type RunDependencies, type RunLimits, unsupportedOutcome } from "./runs.ts";
+import {
+  type CheckDefinition,
+  type CheckOutcome,
+  checkTypes,
+  failureOutcome,
+  type RunDependencies,
+  type RunLimits,
+  unsupportedOutcome,
+} from "../../core/agent/internal.ts";
+import { messageOf, type Plugin, text } from "../../core/plugin/mod.ts";
+
+export const osServiceCheckPlugin: Plugin = {
+  name: "os-service-check",
+  setup({ runtime, extend }) {
+    extend(checkTypes, { name: "os_service", run: (definition, limits) => runOsService(runtime, definition, limits) });
+  },
+};
 
 /** launchd prints many lines after the state, and only the end of an output is kept. */
 const outputBytesMax = 256 * 1024;
