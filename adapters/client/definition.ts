@@ -51,7 +51,7 @@ export interface RegistrationOptions {
   readonly deregisterCriticalServiceAfter?: Duration;
 }
 
-/** A check as in a configuration file: `ttl`, or `interval` with `http`, `tcp`, `grpc` or `type`. */
+/** A check as in a file: `ttl`, or `interval` and one of `http`, `tcp`, `grpc` and `type`. */
 export type CheckOptions = InBothCases<CheckFields>;
 
 interface CheckFields {

@@ -14,6 +14,7 @@ import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { addCheckType } from "./extensions/check-types.ts";
 import { addListener } from "./extensions/events.ts";
 import { guardInternals, internalsKey } from "./extensions/internals.ts";
 import { addMetricSink } from "./extensions/metric-sinks.ts";
@@ -125,6 +126,7 @@ export class PluginInstance implements InternalPlugin {
       signal: stopping.signal,
       addRoute: (route) => addRoute(duringSetup(), route),
       addMiddleware: (middleware) => addMiddleware(duringSetup(), middleware),
+      addCheckType: (type) => addCheckType(duringSetup(), type),
       addTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "task")),
       addLeaderTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "leader task")),
       addSnapshotTarget: (provider) => addSnapshotTarget(duringSetup(), provider),

@@ -23,6 +23,10 @@ export { ConsulError } from "../client/errors.ts";
 export type { PluginMiddleware } from "./extensions/middleware.ts";
 export type { PluginRoute, RouteContext, RouteHandler, RoutePermission } from "./extensions/routes.ts";
 
+// Health checks.
+
+export type { CheckResult, CheckType } from "./extensions/check-types.ts";
+
 // Background tasks, events and metrics.
 
 export type { ClusterMemberInfo, PluginEvents } from "./extensions/events.ts";

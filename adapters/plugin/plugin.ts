@@ -14,6 +14,7 @@ import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { PluginLogger } from "../../core/plugin/logger.ts";
 import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
 import type { Client } from "../client/create.ts";
+import type { CheckType } from "./extensions/check-types.ts";
 import type { PluginCommand } from "./extensions/commands.ts";
 import type { PluginEvents } from "./extensions/events.ts";
 import type { Metric } from "./extensions/metric-sinks.ts";
@@ -101,6 +102,21 @@ export interface PluginContext<Config = unknown> {
    * addMiddleware({ path: "/v1/kv/*", handler: cors({ origin: "https://example.com" }) });
    */
   addMiddleware(middleware: PluginMiddleware): void;
+  /**
+   * Adds a type of health check, which a check's definition selects with `type`.
+   *
+   * @throws If the name is that of a built-in type, or if a plugin has already added it.
+   * @example
+   * addCheckType({
+   *   name: "file",
+   *   settings: z.strictObject({ path: z.string() }),
+   *   async run({ path }) {
+   *     const { size } = await stat(path);
+   *     return { status: size > 0 ? "passing" : "critical", output: `${size} bytes` };
+   *   },
+   * });
+   */
+  addCheckType<Settings = Readonly<Record<string, unknown>>>(type: CheckType<Settings>): void;
   /**
    * Runs `task` in the background, from the end of `start` until the plugin stops.
    *

@@ -19,7 +19,7 @@ import { any, decodeAs, map } from "../go/json-decode.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import type { Host } from "../ports/host.ts";
-import { type Bytes, fileText, strictText, text } from "../types/bytes.ts";
+import { type Bytes, fileText, strictText } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { expandEmbeddedAddress } from "./addresses/addresses.ts";
 import { buildConfig } from "./build.ts";
@@ -241,7 +241,7 @@ function decodeSource(
   try {
     const { plugins: named, ...rest } = parseSource(source);
     raw = rest;
-    plugins = named === undefined || named === null ? [] : readPlugins(named, hasBlocks(source));
+    plugins = named === undefined || named === null ? [] : readPlugins(named);
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     throw failed(error.message);
@@ -253,11 +253,6 @@ function decodeSource(
   if (refused.length > 0) throw failed(formatMultiError(refused.map((key) => `invalid config key ${key}`)));
   for (const key of ignored) warnings.push(`${key}: has no effect in this agent`);
   return { settings: gatherSingles(underKnownNames(settings)), plugins };
-}
-
-/** A source that begins with "{" is JSON, whatever its format is said to be. */
-function hasBlocks({ content }: Source): boolean {
-  return !/^\s*\{/.test(typeof content === "string" ? content : text(content));
 }
 
 /**

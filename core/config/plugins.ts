@@ -1,5 +1,5 @@
 /** The key `plugins`: modules to load, each with its own section. Core imports none of them. */
-import type { HclObject, HclValue } from "../hcl/hcl.ts";
+import { type HclObject, type HclValue, unwrapBlocks } from "../hcl/hcl.ts";
 import { AgentError } from "../types/errors.ts";
 import { isObject } from "../types/json.ts";
 
@@ -32,18 +32,15 @@ export function mergePluginSettings(blocks: readonly PluginSettings[]): PluginSe
   return merged;
 }
 
-/**
- * Reads blocks by module, or a list of modules. `hasBlocks` says that the value was written in HCL,
- * whose parser puts each block into a list. Throws `config-invalid`.
- */
-export function readPlugins(value: HclValue, hasBlocks: boolean): readonly PluginEntry[] {
+/** Reads blocks by module, or a list of modules. Throws `config-invalid`. */
+export function readPlugins(value: HclValue): readonly PluginEntry[] {
   return [value].flat().flatMap<PluginEntry>((item) => {
     if (typeof item === "string") return pluginOfFlag(item);
     if (!isObject(item)) throw refuse("./seeds.mjs");
     return Object.entries(item).flatMap(([module, sections]) =>
       [sections].flat().map((section) => {
         if (!isObject(section)) throw refuse(module);
-        return { module, ...readSettings(module, hasBlocks ? asInJson(section) : section) };
+        return { module, ...readSettings(module, unwrapBlocks(section) as HclObject) };
       }),
     );
   });
@@ -62,15 +59,6 @@ function readSettings(module: string, block: HclObject): PluginSettings {
   if (required !== undefined && typeof required !== "boolean") throw invalid("required must be true or false");
   if (config !== undefined && !isObject(config)) throw invalid("config must be a single block");
   return block;
-}
-
-/** A single block becomes an object. Repeated blocks and lists of values stay lists. */
-function asInJson(block: HclObject): HclObject {
-  const plain = (value: HclValue): HclValue => {
-    if (!Array.isArray(value)) return isObject(value) ? asInJson(value) : value;
-    return value.length === 1 && isObject(value[0]) ? asInJson(value[0]) : value.map(plain);
-  };
-  return Object.fromEntries(Object.entries(block).map(([key, value]) => [key, plain(value)]));
 }
 
 function refuse(module: string): AgentError {

@@ -24,13 +24,14 @@ import {
   emptyBytes,
   type HttpClientRequest,
   type HttpClientResponse,
+  type InternalPlugin,
   messageOf,
-  type Plugin,
   text,
   utf8,
 } from "../../core/plugin/mod.ts";
 
-export const dockerCheckPlugin: Plugin = {
+export const dockerCheckPlugin: InternalPlugin = {
+  kind: "internal",
   name: "docker-check",
   setup({ runtime, extend }) {
     extend(checkTypes, { name: "docker", run: (definition, limits) => runDocker(runtime, definition, limits) });

@@ -8,9 +8,10 @@ import {
   type RunLimits,
   unsupportedOutcome,
 } from "../../core/agent/internal.ts";
-import { messageOf, type Plugin, text } from "../../core/plugin/mod.ts";
+import { type InternalPlugin, messageOf, text } from "../../core/plugin/mod.ts";
 
-export const osServiceCheckPlugin: Plugin = {
+export const osServiceCheckPlugin: InternalPlugin = {
+  kind: "internal",
   name: "os-service-check",
   setup({ runtime, extend }) {
     extend(checkTypes, { name: "os_service", run: (definition, limits) => runOsService(runtime, definition, limits) });

@@ -17,6 +17,7 @@ const guides = [
   "join-codes",
   "kv",
   "monitoring",
+  "plugin-checks",
   "prepared-queries",
   "recovery",
   "rendezvous",

@@ -30,6 +30,15 @@ describe("a link into the web UI", needsChromium, () => {
       await sees(page.locator(".check"), "connection refused");
     }));
 
+  it("the web UI shows the type and the output of a plugin's check", async () => {
+    const Check = { Name: "ping", ServiceID: "cache", Type: "redis", Status: "critical", Output: "LOADING" };
+    const row = { Node: "db", Address: "10.0.0.1", Service: { Service: "cache" }, Check };
+    await near.request("PUT", "/v1/catalog/register", JSON.stringify(row));
+    await visit(url("dc1/services/cache"), {}, async (page) => {
+      for (const text of ["redis", "LOADING"]) await sees(page.locator(".check"), text);
+    });
+  });
+
   it("the web UI opens the Intentions page for Consul's /ui/dc1/intentions URL", () =>
     visit(url("dc1/intentions"), {}, (page) => sees(page, "No intentions yet")));
 

@@ -7,6 +7,7 @@ import type { Weights } from "../../catalog/model/records.ts";
 import { validateMetadata } from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError } from "../../go/text.ts";
+import { isDeeperThan } from "../../types/json.ts";
 import { reservedCheckTypes } from "./check-kind.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 
@@ -65,10 +66,17 @@ export function validateCheckType(check: CheckDefinition): string | undefined {
   return undefined;
 }
 
+const settingsDepthMax = 32;
+const settingsLengthMax = 65_536;
+
 function validatePluginFields({ type, settings, interval }: CheckDefinition, hasBuiltInKind: boolean): string | undefined {
   if (!type) return settings === undefined ? undefined : "Settings need a Type, which names the check type of a plugin";
   if (hasBuiltInKind)
     return "Type names the check type of a plugin, and cannot be combined with HTTP, TCP, TTL or another kind of check";
+
+  const isTooLarge = isDeeperThan(settingsDepthMax, settings) || JSON.stringify(settings ?? {}).length > settingsLengthMax;
+  if (isTooLarge)
+    return `Settings may have at most ${settingsLengthMax} characters as JSON, and ${settingsDepthMax} levels of nesting`;
 
   const nameError = validateCheckTypeName(type);
   if (nameError !== undefined) return `Type ${nameError}`;

@@ -19,7 +19,9 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
   ],
   flags: {
     "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
-    "load-plugins": switchFlag("Import the plugins, which runs their code, and check their blocks."),
+    "load-plugins": switchFlag(
+      "Import the plugins, which runs their code, and validate their blocks and the checks that use them.",
+    ),
     quiet: switchFlag("Say nothing when the configuration is valid."),
   },
   async run(call) {
@@ -39,7 +41,7 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
       }),
     );
     const { warnings, plugins } = config;
-    if (flags["load-plugins"] && plugins.length > 0 && context.checkPlugins !== undefined)
+    if (flags["load-plugins"] && context.checkPlugins !== undefined)
       await orFail("Config validation failed", context.checkPlugins(config));
     if (flags.quiet) return 0;
     for (const warning of warnings) printError(context, warning);

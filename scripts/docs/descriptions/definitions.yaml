@@ -110,7 +110,7 @@ Check definitions:
   check.type: A [check type that a plugin provides](../guides/plugin-checks.md), such as `redis`. It
     needs `interval`, and cannot be combined with another kind of check.
   check.settings: The settings of that type, which its plugin validates. They stay on this agent, and
-    no API returns them.
+    no API returns them. They may have 65,536 characters as JSON, and 32 levels of nesting.
   check.ttl: Makes a check that the application updates itself, for example with
     `/v1/agent/check/pass/ID`. It becomes critical after this long without an update.
   check.alias_service: Makes a check that mirrors the health of the instance with this ID.

@@ -1,4 +1,5 @@
 import { awaitsFirstResult } from "../../../../core/catalog/health/health.ts";
+import { reservedCheckTypes } from "../../../../core/config/definitions/check-kind.ts";
 import { useLive } from "../base/live.ts";
 import { displayName, shellQuote } from "../base/messages.ts";
 import { durationText, now } from "../base/time.ts";
@@ -27,10 +28,13 @@ export function CheckCard(props: { check: Check; instance: Instance; polls: bool
   const health = healthOf(check);
   const brief = health === "ok" && !whole;
   const runs = useLive<Runs>(polls && !brief ? checkRunApiPath("runs", node, check) : undefined).data;
+  // The output of a built-in check tells its kind, but that of a plugin may be a single word.
+  const hasPluginType = check.Type && !reservedCheckTypes.includes(check.Type);
   const title = (
     <>
       <HealthIcon health={health} spoken />
       <h2 class="h3 cut">{displayName(check.Name)}</h2>
+      {hasPluginType && <span class="tag">{check.Type}</span>}
       {ofSidecar && <span class="tag">{common.sidecar}</span>}
     </>
   );

@@ -736,6 +736,13 @@ describe("checks with persisted alarms", () => {
     assert.match(results.at(-1) ?? "", /^c critical TTL expired.*fine/);
   });
 
+  it("a plugin's check with persisted alarms keeps its schedule after a restart", async () => {
+    const startAfter = restartable({ type: "redis", interval: 10_000 });
+    await startAfter(0).clock.advance(5000);
+    const { clock, runner } = startAfter(7000);
+    assert.equal(runner.progress("c")?.nextRun, clock.wall() + 8000);
+  });
+
   it("an HTTP check with persisted alarms keeps its schedule and its count of successes after a restart", async () => {
     const startAfter = restartable({ http: "http://web/", interval: 10_000, successBeforePassing: 2 });
     const first = startAfter(0);

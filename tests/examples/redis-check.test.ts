@@ -1,0 +1,44 @@
+/** The example check type, against a real Redis. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import redisCheck from "../../examples/plugins/redis-check.ts";
+import { createAgent } from "../support/embedded.ts";
+import { freePorts } from "../support/free-ports.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { missingProgram } from "../support/system.ts";
+
+async function startRedis(password: string) {
+  const [port = 0] = await freePorts(1);
+  const child = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", "", "--requirepass", password]);
+  await new Promise((resolve, reject) => {
+    child.stdout.on("data", (text) => `${text}`.includes("Ready to accept") && resolve(true));
+    child.on("exit", (code) => reject(new Error(`redis-server exited with ${code}`)));
+  });
+  return { port, child, [Symbol.dispose]: () => void child.kill("SIGKILL") };
+}
+
+describe("examples/plugins/redis-check.ts", { skip: missingProgram("redis-server", "redis-server") }, () => {
+  it("the Redis check passes only while Redis responds and accepts the password", async () => {
+    const password = "sésame";
+    using redis = await startRedis(password);
+    await using agent = await createAgent({ listen: "none", plugins: [redisCheck] });
+
+    async function runCheck(more: { password?: string }, timeout = "30s"): Promise<string> {
+      const settings = { port: redis.port, ...more };
+      await agent.local.registerCheck({ name: "redis", type: "redis", settings, interval: "1h", timeout });
+      const { status, output } = await agent.api.local.runCheck("redis");
+      return `${status}: ${output}`;
+    }
+
+    assert.equal(await runCheck({ password }), "passing: PONG");
+    assert.equal(await runCheck({ password: "wrong" }), "critical: Redis replied -WRONGPASS");
+    assert.equal(await runCheck({}), "critical: Redis replied -NOAUTH");
+
+    redis.child.kill("SIGSTOP");
+    assert.equal(await runCheck({ password }, "100ms"), "critical: Timed out (100ms) running check");
+
+    redis.child.kill("SIGKILL");
+    await once(redis.child, "exit");
+    assert.match(await runCheck({ password }), /^critical: .*ECONNREFUSED/);
+  });
+});
