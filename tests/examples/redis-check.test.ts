@@ -34,7 +34,8 @@ describe("examples/plugins/redis-check.ts", { skip: missingProgram("redis-server
     assert.equal(await runCheck({ password: "wrong" }), "critical: Redis replied -WRONGPASS");
     assert.equal(await runCheck({}), "critical: Redis replied -NOAUTH");
 
-    redis.child.kill("SIGSTOP");
+    // On Deno, `child.kill` sends only its first signal.
+    process.kill(redis.child.pid!, "SIGSTOP");
     assert.equal(await runCheck({ password }, "100ms"), "critical: Timed out (100ms) running check");
 
     redis.child.kill("SIGKILL");
