@@ -17,11 +17,14 @@ import { type ClientOptions, clientRules, parseClientOptions } from "./transport
 
 export type { Duration } from "../../core/types/rules.ts";
 export type { CheckOptions, RegistrationOptions } from "./definition.ts";
+export type { Entry, Value } from "./entry.ts";
 export { ConsulError } from "./errors.ts";
-export type { DeleteOptions, Entry, Kv, Value, WriteOptions } from "./kv.ts";
+export type { Health, HealthCheck, HealthOptions } from "./health.ts";
+export type { DeleteOptions, Kv, PutOptions, WriteOptions } from "./kv.ts";
 export type { LockOptions, Work } from "./lock.ts";
 export type { Registration } from "./register.ts";
 export type { Instance, Service, ServiceOptions } from "./service.ts";
+export type { FailedOperation, KvOperation, TransactionResult } from "./transaction.ts";
 export type { CallOptions, ReadOptions, RequestOptions, WatchOptions } from "./transport.ts";
 export type { Watch } from "./watch.ts";
 export type { Client, ClientOptions };

@@ -1,6 +1,7 @@
 /** Puts a client together. Each entry point adds what its runtimes have. */
 import { parseOptions } from "./arguments.ts";
 import type { RegistrationOptions } from "./definition.ts";
+import { createHealth, type Health } from "./health.ts";
 import { createKv, type Kv } from "./kv.ts";
 import { type LockOptions, lock, type Work } from "./lock.ts";
 import { type Registration, register } from "./register.ts";
@@ -20,6 +21,7 @@ import { type Watch, watch } from "./watch.ts";
 /** Calls reject with a `ConsulError`, or with the reason of their `signal`. */
 export interface Client {
   readonly kv: Kv;
+  readonly health: Health;
   /** Names a service. Sends nothing yet. */
   service(name: string, options?: ServiceOptions): Service;
   /**
@@ -53,6 +55,7 @@ export function createClientParts(
   const close = () => closeClient(lifecycle);
   const client: Client = {
     kv: createKv(tracked),
+    health: createHealth(tracked),
     service: (name, options) => createServiceLookup(tracked, name, options),
     lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
     register: (options) => register(transport, lifecycle, options),

@@ -1,32 +1,24 @@
 /** Keys and values. */
+import { parseWithExactFlags } from "../../core/types/kv-flags.ts";
 import { boolean, callback, defined, integer, type Rules } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
+import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
+import { type KvOperation, runTransaction, type TransactionResult } from "./transaction.ts";
 import { type CallOptions, callRules, encodeBody, pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
 import { backOff } from "./waiting.ts";
 import { type Watch, watch } from "./watch.ts";
 
 const updateAttemptsMax = 16;
 
-/** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is "invalid". */
-export type Value = string | Uint8Array | number | boolean | object | null;
-
-export interface Entry {
-  readonly key: string;
-  /** The value, read as UTF-8. */
-  readonly text: string;
-  /** The index of the last change. `cas` takes it. */
-  readonly index: number;
-  /** The session that holds the key as a lock. */
-  readonly session: string | undefined;
-  bytes(): Uint8Array;
-  /** Parses the value. Throws a SyntaxError if it is not JSON. */
-  json<Shape = unknown>(): Shape;
-}
-
 export interface WriteOptions extends CallOptions {
   /** Writes only if the entry still has this `index`. 0 stands for a key that does not exist. */
   readonly cas?: number;
+}
+
+export interface PutOptions extends WriteOptions {
+  /** An unsigned 64-bit number to store with the value. Default: 0, also for an existing key. */
+  readonly flags?: number | bigint;
 }
 
 export interface DeleteOptions extends WriteOptions {
@@ -35,6 +27,7 @@ export interface DeleteOptions extends WriteOptions {
 
 // `cas: entry?.index` for a missing entry must not become an unconditional write.
 const writeRules: Rules<WriteOptions> = { ...callRules, cas: defined(integer()) };
+const putRules: Rules<PutOptions> = { ...writeRules, flags: flagsRule };
 const deleteRules: Rules<DeleteOptions> = { ...writeRules, recurse: boolean };
 
 export interface Kv {
@@ -42,39 +35,58 @@ export interface Kv {
   /** The entries whose keys begin with `prefix`, ordered by key. */
   list(prefix: string, options?: ReadOptions): Promise<Entry[]>;
   /** Resolves with false if `cas` did not match. */
-  put(key: string, value: Value, options?: WriteOptions): Promise<boolean>;
+  put(key: string, value: Value, options?: PutOptions): Promise<boolean>;
   /** With `recurse`, deletes all keys that begin with `key`. False if `cas` did not match. */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
-  /** Changes a value atomically. Calls `change` again if another writer came in between. */
+  /**
+   * Updates the value of a key atomically with check-and-set, and keeps its flags.
+   *
+   * If another client writes the key first, `change` is called again with the new entry, so it
+   * should have no side effects.
+   *
+   * @param change Receives the current entry, or `undefined` if the key does not exist.
+   * @returns The value that was stored.
+   * @throws {ConsulError} With the code `"contended"` after 16 conflicting attempts.
+   * @example
+   * const visits = await consul.kv.update("visits", (entry) => Number(entry?.text ?? 0) + 1);
+   */
   update<Next extends Value>(key: string, change: (entry?: Entry) => Next | Promise<Next>, options?: CallOptions): Promise<Next>;
+  /**
+   * Runs several operations atomically: all of them take effect, or none does.
+   *
+   * @returns `ok: false` and the failed operations after a rollback, for example because of a stale
+   *   index or a missing permission.
+   * @throws {ConsulError} With the code `"refused"` if the transaction is too large for the agent.
+   * @example
+   * const result = await consul.kv.transaction([
+   *   { verb: "check-not-exists", key: "orders/7" },
+   *   { verb: "set", key: "orders/7", value: { total: 30 } },
+   *   { verb: "delete", key: "carts/7" },
+   * ]);
+   * if (!result.ok) console.log(result.errors);
+   */
+  transaction(operations: readonly KvOperation[], options?: CallOptions): Promise<TransactionResult>;
   /** Follows `get`. */
   watch(key: string, options?: ReadOptions): Watch<Entry | undefined>;
   /** Follows `list`. */
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 
-/** An entry as Consul sends it. */
-export interface RawKvPair {
-  readonly Key: string;
-  readonly Value: string | null;
-  readonly Flags: number;
-  readonly ModifyIndex: number;
-  readonly Session?: string;
-}
-
 export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
 const prefixPath = (prefix: string): string => `${prefix === "" ? "/v1/kv/" : keyPath(prefix)}?recurse`;
 const all = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
 const first = (rows?: readonly RawKvPair[]): Entry | undefined => all(rows)[0];
+const readRequest = (options?: ReadOptions) => ({ ...parseOptions(readRules, options), parse: parseWithExactFlags });
 
 export function createKv(transport: Transport): Kv {
   const { send } = transport;
   const kv: Kv = {
-    get: async (key, options) => first(await send(keyPath(key), parseOptions(readRules, options))),
-    list: async (prefix, options) => all(await send(prefixPath(prefix), parseOptions(readRules, options))),
+    get: async (key, options) => first(await send(keyPath(key), readRequest(options))),
+    list: async (prefix, options) => all(await send(prefixPath(prefix), readRequest(options))),
     async put(key, value, given) {
-      const { cas, ...options } = parseOptions(writeRules, given);
-      return send(keyPath(key), { ...options, method: "PUT", query: { cas }, body: parseArgument(encodeBody, value, "value") });
+      const { cas, flags, ...options } = parseOptions(putRules, given);
+      const body = parseArgument(encodeBody, value, "value");
+      return send(keyPath(key), { ...options, method: "PUT", query: { cas, flags: flags ? `${flags}` : undefined }, body });
     },
     async delete(key, given) {
       const { cas, recurse, ...options } = parseOptions(deleteRules, given);
@@ -86,20 +98,14 @@ export function createKv(transport: Transport): Kv {
       for (let failures = 0; failures < updateAttemptsMax; failures++) {
         const entry = await kv.get(key, options);
         const value = await change(entry);
-        if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0 })) return value;
+        if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0, flags: entry?.flags ?? 0 })) return value;
         await backOff(failures, options.signal);
       }
       throw new ConsulError("contended", `Too many conflicting writes to "${key}". Use a lock on another key`);
     },
-    watch: (key, options) => watch(transport, keyPath(key), parseOptions(readRules, options), first),
-    watchList: (prefix, options) => watch(transport, prefixPath(prefix), parseOptions(readRules, options), all),
+    transaction: (operations, options) => runTransaction(transport, operations, options),
+    watch: (key, options) => watch(transport, keyPath(key), readRequest(options), first),
+    watchList: (prefix, options) => watch(transport, prefixPath(prefix), readRequest(options), all),
   };
   return kv;
-}
-
-function entryOf(row: RawKvPair): Entry {
-  const binary = atob(row.Value ?? "");
-  const bytes = () => new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
-  const text = new TextDecoder().decode(bytes());
-  return { key: row.Key, text, index: row.ModifyIndex, session: row.Session, bytes, json: () => JSON.parse(text) };
 }

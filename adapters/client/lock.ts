@@ -11,8 +11,9 @@ import {
   type Rules,
 } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
+import type { Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
-import { createKv, keyPath, type RawKvPair, type Value } from "./kv.ts";
+import { createKv, type Kv, keyPath } from "./kv.ts";
 import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { encodeBody, retryUntilAborted, type Transport } from "./transport.ts";
@@ -113,7 +114,7 @@ async function runLocked<Result>(
 
   const newLease = () => createLease(transport, key, ttl, waiting.signal);
   try {
-    await refuseData(transport, key, waiting.signal);
+    await refuseData(kv, key, waiting.signal);
     // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
     for (let lease = await newLease(); ; lease = await retryUntilAborted(transport, waiting.signal, newLease)) {
       const { signal } = linkedAbortController(waiting.signal, lease.signal);
@@ -135,9 +136,12 @@ async function runLocked<Result>(
   }
 }
 
-/** Taking and releasing a lock overwrite the value of its key, so the key must not hold data. */
-async function refuseData(transport: Transport, key: string, signal: AbortSignal): Promise<void> {
-  const [row] = (await transport.send<RawKvPair[] | undefined>(keyPath(key), { signal })) ?? [];
-  if (row?.Value && !row.Session && row.Flags !== Number(flags))
-    throw new ConsulError("invalid", `A lock would erase the value of "${key}". Lock "${key}/.lock"`);
+/** A lock overwrites the value and the flags of its key, so the key must not hold data. */
+async function refuseData(kv: Kv, key: string, signal: AbortSignal): Promise<void> {
+  const entry = await kv.get(key, { signal });
+  if (!entry || entry.session || entry.flags === BigInt(flags)) return;
+
+  const hasValue = entry.bytes().length > 0;
+  if (hasValue || entry.flags !== 0n)
+    throw new ConsulError("invalid", `A lock would erase the ${hasValue ? "value" : "flags"} of "${key}". Lock "${key}/.lock"`);
 }

@@ -91,6 +91,14 @@ export interface RequestOptions extends WatchOptions {
   readonly repeatable?: boolean;
 }
 
+/** A request of the client's own modules. */
+export interface ApiRequest extends RequestOptions {
+  /** Replaces `JSON.parse` for the response. */
+  readonly parse?: (text: string) => unknown;
+  /** A status besides 2xx whose body is a result. */
+  readonly acceptedStatus?: number;
+}
+
 /** Text and bytes stay as they are, and everything else becomes JSON. */
 export const encodeBody: Rule<NonNullable<RequestInit["body"]>> = (value, name) => {
   if (ArrayBuffer.isView(value) || typeOf(value) === "ArrayBuffer" || value instanceof Blob) return value as BodyInit;
@@ -127,11 +135,11 @@ export interface Transport {
   /** Has the shutdown call `end`. Returns a function that cancels that. */
   trackWatch?(end: () => void): () => void;
   /** Sends one request to one agent. */
-  sendTo<Body>(address: string, path: string, options: RequestOptions): Promise<ApiResponse<Body>>;
+  sendTo<Body>(address: string, path: string, options: ApiRequest): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */
   failOver<Result>(attempt: (address: string) => Promise<Result>): Promise<Result>;
   /** Sends a request to an agent that answers. */
-  send<Body>(path: string, options?: RequestOptions): Promise<Body>;
+  send<Body>(path: string, options?: ApiRequest): Promise<Body>;
 }
 
 /** They apply to every agent that is reached by HTTPS. */
@@ -224,7 +232,7 @@ export function createTransport(options: TransportOptions): Transport {
       }
     }
   };
-  async function send<Body>(path: string, request: RequestOptions = {}): Promise<Body> {
+  async function send<Body>(path: string, request: ApiRequest = {}): Promise<Body> {
     const { method = "GET", repeatable = method === "GET", signal } = request;
     const attempt = async (address: string) => (await sendTo<Body>(address, path, request)).body;
     if (repeatable || addresses.length === 1) return failOver(attempt);
@@ -241,7 +249,7 @@ async function exchange<Body>(
   fetch: NonNullable<ClientOptions["fetch"]>,
   url: URL,
   token: ClientOptions["token"],
-  { method = "GET", query, body, datacenter, consistency, signal, timeout }: RequestOptions,
+  { method = "GET", query, body, datacenter, consistency, signal, timeout, parse = JSON.parse, acceptedStatus }: ApiRequest,
 ): Promise<ApiResponse<Body>> {
   signal?.throwIfAborted();
   const subject = `${method} ${url.origin}${url.pathname}`;
@@ -280,9 +288,10 @@ async function exchange<Body>(
   const failure = (code: ConsulError["code"], what: string | number) =>
     new ConsulError(code, `${subject} answered ${what}: ${text.slice(0, quoteMax)}`, { status });
   const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv");
-  if (!ok && !isMissingKey) throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
+  if (!ok && !isMissingKey && status !== acceptedStatus)
+    throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
   try {
-    return { body: text ? JSON.parse(text) : undefined, index: headers.get("X-Consul-Index"), token };
+    return { body: (text ? parse(text) : undefined) as Body, index: headers.get("X-Consul-Index"), token };
   } catch {
     throw failure("unavailable", "no JSON");
   }

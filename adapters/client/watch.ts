@@ -1,7 +1,7 @@
 /** Blocking queries as an async iterator. */
 import { runDetached } from "./context.ts";
 import { ConsulError } from "./errors.ts";
-import { type RequestOptions, retryUntilAborted, type Transport } from "./transport.ts";
+import { type ApiRequest, retryUntilAborted, type Transport } from "./transport.ts";
 import { linkedAbortController, pause } from "./waiting.ts";
 
 /** Shorter than the minute after which many proxies end a silent request. */
@@ -21,7 +21,7 @@ export type Watch<State> = AsyncGenerator<State, void, void>;
 export function watch<Body, State>(
   transport: Transport,
   path: string,
-  options: RequestOptions,
+  options: ApiRequest,
   shape: (body: Body) => State,
 ): Watch<State> {
   const watching = linkedAbortController(options.signal);

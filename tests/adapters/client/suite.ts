@@ -2,7 +2,14 @@
  * The client before a living agent. The cases use only the standards of the web, because they also
  * run in workerd and Chromium. Exact times are the subject of tests/adapters/client/scripted.
  */
-import { type Client, type ClientOptions, type ConsulError, createClient, type Watch } from "../../../adapters/client/client.ts";
+import {
+  type Client,
+  type ClientOptions,
+  type ConsulError,
+  createClient,
+  type HealthOptions,
+  type Watch,
+} from "../../../adapters/client/client.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 
 /** The agent under test needs this configuration. */
@@ -65,6 +72,115 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     await Promise.all([1, 2, 4].map((step) => kv.update("count", (entry) => entry!.json<number>() + step)));
     const { text, index } = (await kv.get("count"))!;
     same([text, await kv.delete("count", { cas: index - 1 }), await kv.delete("count", { cas: index })], ["7", false, true]);
+  },
+
+  async "proconsul/client KV stores all 64 bits of flags, which kv.update keeps and kv.put resets"({ kv }) {
+    const key = 'flagged,"Flags":1';
+    for (const flags of [42, 3304740253564472344n, 2n ** 64n - 1n]) {
+      await kv.put(key, 1, { flags });
+      await kv.update(key, (entry) => entry!.json<number>() + 1);
+      const [entry] = await kv.list(key);
+      same([entry?.key, entry?.text, entry?.flags === BigInt(flags)], [key, "2", true]);
+      same(JSON.parse(JSON.stringify(entry)).flags, `${flags}`);
+    }
+
+    await kv.put(key, 1);
+    same(`${(await kv.get(key))?.flags}`, "0");
+  },
+
+  async "proconsul/client kv.watch yields exact flags, and lock() refuses to erase them"({ kv, lock }) {
+    await kv.put("only-flags", "", { flags: 3304740253564472345n });
+    same(`${(await until(kv.watch("only-flags"), () => true))?.flags}`, "3304740253564472345");
+    same(await codeOf(lock("only-flags", () => {})), "invalid");
+  },
+
+  async "proconsul/client kv.transaction writes, checks, reads and deletes keys together"({ kv }) {
+    const written = await kv.transaction([
+      { verb: "check-not-exists", key: "txn/a" },
+      { verb: "set", key: "txn/a", value: "价格", flags: 2n ** 64n - 1n },
+      { verb: "cas", key: "txn/b", value: { b: 1 }, index: 0 },
+      { verb: "set", key: "txn/c/bytes", value: new Uint8Array([9, 0, 255]).subarray(1) },
+    ]);
+    const { index } = (await kv.get("txn/a"))!;
+    same(written.ok && written.entries.map((entry) => entry.index), [index, index, index]);
+
+    const read = await kv.transaction([
+      { verb: "get", key: "txn/b" },
+      { verb: "get-tree", key: "txn/" },
+    ]);
+    const [json, text, , bytes] = read.ok ? read.entries : [];
+    same([json?.json(), text?.text, `${text?.flags}`, [...bytes!.bytes()]], [{ b: 1 }, "价格", "18446744073709551615", [0, 255]]);
+
+    await kv.transaction([
+      { verb: "check-index", key: "txn/a", index },
+      { verb: "delete", key: "txn/a" },
+      { verb: "delete-cas", key: "txn/b", index },
+      { verb: "delete-tree", key: "txn/c/" },
+    ]);
+    same(await kv.list("txn/"), []);
+    same(await kv.transaction([]), { ok: true, entries: [] });
+  },
+
+  async "proconsul/client kv.transaction reports a rollback as a value, and rejects if it is too large"({ kv }) {
+    const write = { verb: "set", key: "undone", value: 1 } as const;
+    const result = await kv.transaction([write, { verb: "get", key: "absent" }]);
+    same(result, { ok: false, errors: [{ position: 1, verb: "get", key: "absent", message: `key "absent" doesn't exist` }] });
+    same(await codeOf(kv.transaction(new Array(200).fill(write))), "refused");
+    same(await kv.get("undone"), undefined);
+  },
+
+  async "proconsul/client kv.transaction passes check-session only while the lock is held"({ kv, lock }) {
+    const key = "txn-lock";
+    const isHeldBy = async (session: string) => (await kv.transaction([{ verb: "check-session", key, session }])).ok;
+    const work = async () => {
+      const session = (await kv.get(key))!.session!;
+      same(await isHeldBy(session), true);
+      return session;
+    };
+    same(await isHeldBy(await lock(key, work, lasting)), false);
+  },
+
+  async "proconsul/client health lists and watches checks by service, node and status"({ health, request }) {
+    const register = (Node: string, fields: object) =>
+      request("/v1/catalog/register", { method: "PUT", body: { Node, Address: "10.0.0.1", ...fields } });
+    const addInstance = (node: string, ID: string, Service: string, Status: string) =>
+      register(node, {
+        Service: { ID, Service },
+        Check: { CheckID: ID, Name: "Ping", ServiceID: ID, Status, Output: "slow", Notes: "ask ops" },
+      });
+    const ids = async (options: HealthOptions) => (await health.checks(options)).map(({ id }) => id).sort();
+    await addInstance("left", "db1", "db", "passing");
+    await addInstance("left", "db2", "db", "warning");
+    await addInstance("left", "queue1", "queue", "warning");
+    await addInstance("right", "db3", "db", "passing");
+
+    same(await ids({ service: "db" }), ["db1", "db2", "db3"]);
+    same(await ids({ node: "left" }), ["db1", "db2", "queue1"]);
+    same(await ids({ status: "warning" }), ["db2", "queue1"]);
+    same(await ids({ service: "db", node: "RIGHT" }), ["db3"]);
+    same([await ids({ service: "absent" }), await ids({ node: "absent" })], [[], []]);
+    same(
+      (await health.checks()).find(({ id }) => id === "db2"),
+      {
+        id: "db2",
+        name: "Ping",
+        node: "left",
+        service: "db",
+        serviceId: "db2",
+        status: "warning",
+        output: "slow",
+        notes: "ask ops",
+      },
+    );
+
+    const failing = health.watch({ service: "db", status: "critical" });
+    same((await failing.next()).value, []);
+    await register("left", { Check: { CheckID: "disk", Name: "Disk", Status: "critical", Output: "full" } });
+    same(await until(failing, () => true), [
+      { id: "disk", name: "Disk", node: "left", status: "critical", output: "full", notes: "" },
+    ]);
+
+    for (const Node of ["left", "right"]) await request("/v1/catalog/deregister", { method: "PUT", body: { Node } });
   },
 
   async "proconsul/client KV stores a Blob, and keeps a value when the function of kv.update returns nothing"({ kv }) {

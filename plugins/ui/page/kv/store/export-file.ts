@@ -1,6 +1,7 @@
 /** The file format of `consul kv export` and `consul kv import`. */
 import { fromBase64, toBase64 } from "../../../../../core/types/bytes.ts";
-import { type Pair, parseWithExactFlags, stringifyWithExactFlags } from "./pairs.ts";
+import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/types/kv-flags.ts";
+import type { Pair } from "./pairs.ts";
 
 export function formatExportJson(pairs: readonly Pair[]): string {
   const items = pairs.map(({ Key, Flags, Value }) => ({ key: Key, flags: Flags, value: Value ?? "" }));

@@ -15,16 +15,6 @@ export interface Entry extends Pair {
   readonly Session?: string;
 }
 
-/** Like JSON.parse, but the flags become strings. No key matches, as its quotes are escaped. */
-export function parseWithExactFlags<Parsed>(json: string): Parsed {
-  return JSON.parse(json.replace(/([{,]\s*"flags"\s*:\s*)(\d+)/gi, '$1"$2"'));
-}
-
-/** The reverse of {@link parseWithExactFlags}. */
-export function stringifyWithExactFlags(value: unknown, indentation = ""): string {
-  return JSON.stringify(value, null, indentation).replace(/([{,]\s*"flags": ?)"(\d+)"/gi, "$1$2");
-}
-
 export function bytesOf({ Value }: Pick<Pair, "Value">): Bytes {
   const decoded = fromBase64(Value ?? "");
   return "bytes" in decoded ? decoded.bytes : emptyBytes;

@@ -7,22 +7,14 @@
  *   bounded.ts       the limit of what the page reads at once
  */
 import { signal } from "@preact/signals";
+import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/types/kv-flags.ts";
 import { request } from "../../base/api.ts";
 import { type LiveResult, useLive } from "../../base/live.ts";
 import { defineMessages } from "../../base/messages.ts";
 import { datacenter } from "../../base/router.ts";
 import { readBounded } from "./bounded.ts";
 import { batchesOf, fitsTransaction, type Operation } from "./operations.ts";
-import {
-  bytesOf,
-  type Entry,
-  isFolder,
-  isUrlSafePath,
-  type Pair,
-  parseWithExactFlags,
-  stringifyWithExactFlags,
-  urlSafePrefix,
-} from "./pairs.ts";
+import { bytesOf, type Entry, isFolder, isUrlSafePath, type Pair, urlSafePrefix } from "./pairs.ts";
 
 export interface Version extends Pair {
   readonly Version: number;

@@ -7,8 +7,10 @@
  *   names.ts    the page's hooks that fill and search the names
  *   client.ts   the page's end of the line
  */
+
+import { parseWithExactFlags } from "../../../../../core/types/kv-flags.ts";
 import { betweenFrames } from "../../base/turns.ts";
-import { type Entry, isFolder, parseWithExactFlags } from "../store/pairs.ts";
+import { type Entry, isFolder } from "../store/pairs.ts";
 import { type Row, searchRows, treeRows } from "./rows.ts";
 import { parseValues } from "./values.ts";
 

@@ -1,0 +1,61 @@
+/** An entry of the KV store, and its form in the HTTP API. */
+import { type Rule, rule } from "../../core/types/rules.ts";
+
+/** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is "invalid". */
+export type Value = string | Uint8Array | number | boolean | object | null;
+
+export interface Entry {
+  readonly key: string;
+  /** The value, read as UTF-8. */
+  readonly text: string;
+  /**
+   * An unsigned 64-bit number that the writer stored with the value, or `0n`. `JSON.stringify` of
+   * an entry writes it as a string.
+   */
+  readonly flags: bigint;
+  /** The index of the last change. `cas` takes it. */
+  readonly index: number;
+  /** The session that holds the key as a lock. */
+  readonly session: string | undefined;
+  bytes(): Uint8Array;
+  /** Parses the value. Throws a SyntaxError if it is not JSON. */
+  json<Shape = unknown>(): Shape;
+}
+
+/** An entry as `parseWithExactFlags` returns it. */
+export interface RawKvPair {
+  readonly Key: string;
+  readonly Value: string | null;
+  readonly Flags?: string;
+  readonly ModifyIndex: number;
+  readonly Session?: string;
+}
+
+/** A larger number has already been rounded, so it is refused. */
+export const flagsRule: Rule<number | bigint> = rule(
+  "an integer from 0 to 2^64 - 1, and a bigint from 2^53 on",
+  (flags) => (typeof flags === "bigint" || Number.isSafeInteger(flags)) && flags >= 0 && flags < 2n ** 64n,
+);
+
+export function entryOf(row: RawKvPair): Entry {
+  const binary = atob(row.Value ?? "");
+  const bytes = () => new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
+  const text = new TextDecoder().decode(bytes());
+
+  const entry = {
+    key: row.Key,
+    text,
+    flags: BigInt(row.Flags ?? 0),
+    index: row.ModifyIndex,
+    session: row.Session,
+    bytes,
+    json: () => JSON.parse(text),
+    toJSON,
+  };
+  return entry;
+}
+
+/** Without this, `Response.json(entry)` would throw because of the bigint. */
+function toJSON(this: Partial<Entry>): object {
+  return { ...this, flags: this.flags?.toString() };
+}

@@ -1,0 +1,113 @@
+/** KV transactions over /v1/txn. */
+import { parseWithExactFlags, stringifyWithExactFlags } from "../../core/types/kv-flags.ts";
+import { integer, listOf, nonEmpty, object, oneOf, optionsOf, type Rule } from "../../core/types/rules.ts";
+import { parseArgument, parseOptions } from "./arguments.ts";
+import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
+import { type CallOptions, callRules, encodeBody, type Transport } from "./transport.ts";
+
+/**
+ * One step of a transaction, with a verb of Consul's. `get` fails if the key does not exist. The
+ * `key` of `get-tree` and `delete-tree` is a prefix. For `cas`, an `index` of 0 stands for a key
+ * that does not exist.
+ */
+export type KvOperation = { readonly key: string } & (
+  | { readonly verb: "get" | "get-tree" | "delete" | "delete-tree" | "check-not-exists" }
+  | { readonly verb: "set"; readonly value: Value; readonly flags?: number | bigint }
+  | { readonly verb: "cas"; readonly value: Value; readonly flags?: number | bigint; readonly index: number }
+  | { readonly verb: "delete-cas" | "check-index"; readonly index: number }
+  | { readonly verb: "check-session"; readonly session: string }
+);
+
+/** If `ok` is false, the transaction was rolled back and has changed nothing. */
+export type TransactionResult =
+  | {
+      readonly ok: true;
+      /**
+       * The entries that were read, written or checked, in the order of the operations. Only those
+       * of `get` and `get-tree` have their value. Deletions and `check-not-exists` add none.
+       */
+      readonly entries: Entry[];
+    }
+  | { readonly ok: false; readonly errors: FailedOperation[] };
+
+/** An operation that caused a rollback. */
+export interface FailedOperation {
+  /** Its position in the transaction, from 0. */
+  readonly position: number;
+  readonly verb: KvOperation["verb"];
+  readonly key: string;
+  /** The server's reason, such as `key "a" exists`. */
+  readonly message: string;
+}
+
+interface ParsedOperation {
+  readonly verb: KvOperation["verb"];
+  readonly key: string;
+  readonly value?: ReturnType<typeof encodeBody>;
+  readonly flags?: number | bigint;
+  readonly index?: number;
+  readonly session?: string;
+}
+
+interface RawOutcome {
+  readonly Results: readonly { readonly KV: RawKvPair }[] | null;
+  readonly Errors: readonly { readonly OpIndex: number; readonly What: string }[] | null;
+}
+
+const rollbackStatus = 409;
+
+const fieldsByVerb: Record<KvOperation["verb"], Record<string, Rule<unknown>>> = {
+  get: {},
+  "get-tree": {},
+  set: { value: encodeBody, flags: flagsRule },
+  cas: { value: encodeBody, flags: flagsRule, index: integer() },
+  delete: {},
+  "delete-tree": {},
+  "delete-cas": { index: integer() },
+  "check-index": { index: integer() },
+  "check-session": { session: nonEmpty },
+  "check-not-exists": {},
+};
+
+const verbRule = oneOf(...(Object.keys(fieldsByVerb) as KvOperation["verb"][]));
+
+/** Refuses the fields of other verbs, because the server would ignore the `index` of a `set`. */
+const operationRule: Rule<ParsedOperation> = (given, name) => {
+  const verb = verbRule(object(given, name).verb, `${name}.verb`);
+  const rules = { verb: verbRule, key: nonEmpty, ...fieldsByVerb[verb] };
+  const operation = optionsOf<Pick<ParsedOperation, "verb" | "key">>(rules)(given, name);
+
+  const missing = Object.keys(rules).find((field) => field !== "flags" && !(field in operation));
+  if (missing) throw new TypeError(`${name}.${missing} is required for "${verb}"`);
+  return operation;
+};
+
+export async function runTransaction(
+  transport: Transport,
+  given: readonly KvOperation[],
+  givenOptions?: CallOptions,
+): Promise<TransactionResult> {
+  const operations = parseArgument(listOf(operationRule), given, "operations");
+  const options = parseOptions(callRules, givenOptions);
+
+  const { Results, Errors } = await transport.send<RawOutcome>("/v1/txn", {
+    ...options,
+    method: "PUT",
+    body: stringifyWithExactFlags(await Promise.all(operations.map(encodeOperation))),
+    parse: parseWithExactFlags,
+    acceptedStatus: rollbackStatus,
+  });
+  if (!Errors?.length) return { ok: true, entries: (Results ?? []).map(({ KV }) => entryOf(KV)) };
+
+  const errors = Errors.map(({ OpIndex, What }) => {
+    const { verb, key } = operations[OpIndex]!;
+    return { position: OpIndex, verb, key, message: What };
+  });
+  return { ok: false, errors };
+}
+
+async function encodeOperation({ verb, key, value, flags, index, session }: ParsedOperation): Promise<object> {
+  const bytes = new Uint8Array(await new Response(value).arrayBuffer());
+  const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join("");
+  return { KV: { Verb: verb, Key: key, Value: btoa(binary), Flags: flags?.toString(), Index: index, Session: session } };
+}
