@@ -15,6 +15,7 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";
 import { CatalogReads, type CatalogReadsOptions, type DottedNodeOrQueryNames, isLocalDatacenter } from "./catalog-reads.ts";
+import type { ZoneExtension } from "./extension.ts";
 import {
   type AnswerPool,
   cnameRecord,
@@ -30,6 +31,7 @@ import {
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { isNameLengthValid } from "./message.ts";
 import { type LookupTarget, parseLookupTarget, type ServiceTarget, splitName, zoneOf } from "./names.ts";
+import { type PluginZone, PluginZones, selectAnswers } from "./plugin-zones.ts";
 import { preparedQueryAnswerPools, sourceIpOf } from "./prepared.ts";
 import {
   addressMatchesQueryType,
@@ -78,6 +80,7 @@ export interface LookupResult {
 export interface DnsLookupOptions extends CatalogReadsOptions {
   /** Undefined if no plugin executes prepared queries. */
   readonly executor: QueryExecutor | undefined;
+  readonly zones: readonly ZoneExtension[];
   readonly clock: Clock;
   readonly random: Random;
   /** Asks the recursors for a name outside our zones, once for each type. */
@@ -105,11 +108,13 @@ export class Lookup {
   readonly #options: DnsLookupOptions;
   readonly #catalog: CatalogReads;
   readonly #localHealth: LocallyKnownFailures;
+  readonly #pluginZones: PluginZones;
 
   constructor(options: DnsLookupOptions) {
     this.#options = options;
     this.#catalog = new CatalogReads(options);
     this.#localHealth = new LocallyKnownFailures(options.agent, options.clock);
+    this.#pluginZones = new PluginZones(options.zones, options);
   }
 
   /**
@@ -177,6 +182,50 @@ export class Lookup {
       default:
         return unreachable(target);
     }
+  }
+
+  // Zones of plugins
+
+  pluginZoneOf(labels: readonly string[], settings: Settings): PluginZone | undefined {
+    return this.#pluginZones.find(labels, settings.zones);
+  }
+
+  /** Rejects only if a CNAME record leads to the catalog, and that cannot be read. */
+  async findInPluginZone(zone: PluginZone, question: Question, settings: Settings): Promise<LookupResult> {
+    const { type } = question;
+    if (type === recordTypes.AXFR || type === recordTypes.IXFR) return { ...nothing, rcode: rcodes.notImplemented };
+
+    const found = await this.#pluginZones.resolve(zone, question, settings.zones);
+    if (found === "failed") return { ...nothing, rcode: rcodes.serverFailure };
+
+    // The apex always exists. After NXDOMAIN for it, a resolver would deny the whole zone.
+    const isApex = question.labels.length === zone.labels.length;
+    const soa = owned(this.#soa(settings), zone.extension.domain);
+    if (isApex && type === recordTypes.SOA) return success([soa]);
+    if (found === "missing") return { ...nothing, rcode: isApex ? rcodes.success : rcodes.nameError, authorities: [soa] };
+
+    const { answers, unresolved } = selectAnswers(found, type);
+    if (answers.length === 0) return success(none, { authorities: [soa] });
+
+    const answered = new Set(answers.map(({ owner }) => owner));
+    const additionals = found.filter(({ owner }) => !answered.has(owner));
+    const named = answers.map((record) => owned(record, record.owner ?? question.owner));
+    const wantsAddress = type === recordTypes.A || type === recordTypes.AAAA;
+    if (unresolved === undefined || !wantsAddress) return success(named, { additionals });
+
+    // Stub resolvers do not follow a CNAME record themselves.
+    const ofTarget = await this.#hostRecords(unresolved, question, settings);
+    const following = ofTarget.filter((record) => recordType(record) === type || recordType(record) === recordTypes.CNAME);
+    return success(withoutRepeatedAliases([...named, ...following]), { additionals });
+  }
+
+  async #hostRecordsInPluginZone(zone: PluginZone, question: Question, settings: Settings): Promise<readonly DnsRecord[]> {
+    const results = await Promise.all(
+      addressTypesFor(question.clientType).map((type) =>
+        this.findInPluginZone(zone, { ...question, type, clientType: type }, settings),
+      ),
+    );
+    return withoutRepeatedAliases(results.flatMap(({ answers }) => answers));
   }
 
   // Parents
@@ -417,7 +466,8 @@ export class Lookup {
    */
   #hostRecords(host: string, question: Question, settings: Settings): MaybePromise<readonly DnsRecord[]> {
     const labels = splitName(host);
-    if (zoneOf(labels, settings.zones) === undefined) {
+    const pluginZone = this.pluginZoneOf(labels, settings);
+    if (pluginZone === undefined && zoneOf(labels, settings.zones) === undefined) {
       return settings.recursors.length === 0 ? [] : this.#options.resolve(host, addressTypesFor(question.clientType), settings);
     }
     if (question.depth < 1) {
@@ -426,10 +476,12 @@ export class Lookup {
       });
       return [];
     }
-    const target = parseLookupTarget(labels, recordTypes.ANY, settings.zones);
-    if (target.kind === "outside" || target.kind === "reverse") return [];
     const answersMax = Math.max(question.answersMax, hostRecordsMax);
     const inner: Question = { ...question, labels, type: recordTypes.ANY, owner: host, answersMax, depth: question.depth - 1 };
+    if (pluginZone !== undefined) return this.#hostRecordsInPluginZone(pluginZone, inner, settings);
+
+    const target = parseLookupTarget(labels, recordTypes.ANY, settings.zones);
+    if (target.kind === "outside" || target.kind === "reverse") return [];
     const found = then(this.#dispatch(target, inner, settings), (outcome) => outcome.answers);
     // The last known state may lack the host. The other records of the answer are still of use.
     return question.freshness.isStale && found instanceof Promise ? found.catch(() => []) : found;
@@ -478,6 +530,18 @@ function withoutLoops(entries: InstanceAnswerPools, queriedLabels: readonly stri
   if (!entries.hosts.has(name)) return entries;
   const list = entries.all.list.map((entry) => (entry.host.toLowerCase() === name ? (entry.ofNode ?? entry) : entry));
   return { ...entries, ...finish(groupIntoAnswerPools(list)) };
+}
+
+/** The answers for A and AAAA have the same CNAME records, and so has each round of a loop. */
+function withoutRepeatedAliases(records: readonly DnsRecord[]): DnsRecord[] {
+  const owners = new Set<OwnerName>();
+  return records.filter(({ kind, owner }) => {
+    if (kind !== "name") return true;
+
+    const isFirst = !owners.has(owner);
+    owners.add(owner);
+    return isFirst;
+  });
 }
 
 function owned(record: DnsRecord, owner: OwnerName): DnsRecord {

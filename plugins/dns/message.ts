@@ -253,6 +253,17 @@ export function encodeTxt(texts: readonly (string | Bytes)[]): Bytes {
   return codec.txt.encode(strings).subarray(2);
 }
 
+/** Encodes the content of a record, without its length. `data` must be valid for the type. */
+export function encodeRecordData(type: string, data: object): Bytes {
+  return codec.record(type).encode(data).subarray(2);
+}
+
+/** The name that `dns-packet` has for a type, such as "AAAA" or "UNKNOWN_65". */
+export function recordTypeName(type: number): string {
+  const questionForRoot = Uint8Array.of(0, type >> 8, type & 255, 0, 1);
+  return codec.question.decode(asBuffer(questionForRoot)).type;
+}
+
 /**
  * Whether a message can hold this name: labels have at most 63 bytes, and the whole name at most
  * 255.
@@ -280,6 +291,8 @@ interface LooseRecord {
 interface Codec {
   decode(bytes: Buffer): { readonly answers: readonly LooseRecord[] };
   readonly answer: { readonly decode: { (bytes: Buffer, at: number): LooseRecord; readonly bytes: number } };
+  readonly question: { decode(bytes: Buffer): { readonly type: string } };
+  record(type: string): { encode(data: object): Buffer };
   readonly txt: { encode(strings: readonly Buffer[]): Buffer };
 }
 const codec = dnsPacket as unknown as Codec;

@@ -57,6 +57,7 @@ export interface Zones {
   readonly altDomain: readonly string[];
 }
 
+const nameLengthMax = 253;
 const missing: LookupTarget = { kind: "missing" };
 const qualifiers: ReadonlySet<string> = new Set(["dc", "ns", "ap", "port"]);
 const unqualified: Pick<ServiceTarget, "datacenter" | "port"> = { datacenter: "", port: "" };
@@ -66,6 +67,12 @@ const keywords: ReadonlySet<string> = new Set(["service", "connect", "ingress", 
 export function splitName(name: string): string[] {
   const bare = name.endsWith(".") ? name.slice(0, -1) : name;
   return bare === "" ? [] : bare.toLowerCase().split(".");
+}
+
+/** Accepts labels of letters, digits, "-" and "_" within the limits of DNS, and a final dot. */
+export function isDomainName(name: string): boolean {
+  const bare = name.replace(/\.$/, "");
+  return bare.length <= nameLengthMax && bare.split(".").every((label) => /^[\w-]{1,63}$/.test(label));
 }
 
 /** `labels` must be in lower case, from left to right. */
@@ -109,7 +116,7 @@ export function zoneOf(labels: readonly string[], { domain, altDomain }: Zones):
   return altDomain.length > (primary?.length ?? 0) && endsWith(labels, altDomain) ? altDomain : primary;
 }
 
-function endsWith(labels: readonly string[], suffix: readonly string[]): boolean {
+export function endsWith(labels: readonly string[], suffix: readonly string[]): boolean {
   const start = labels.length - suffix.length;
   if (start < 0) return false;
   for (let at = 0; at < suffix.length; at++) if (labels[start + at] !== suffix[at]) return false;

@@ -3,7 +3,7 @@
  * on the same port, and over TLS on another.
  *
  *   UDP packet ─┐                                   ┌─► catalog: this agent's own, or a server's
- *               ├─► decode ─► target ─► lookup ─────┤
+ *               ├─► decode ─► target ─► lookup ─────┼─► zones of plugins (extension)
  *   TCP frame ──┘   (message)  (names)   (lookup)   └─► recursors: names outside our zones
  *                                           │
  *                       packet ◄─ fit ◄─ records (instances, prepared)
@@ -22,6 +22,7 @@ import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { type InternalContext, type InternalPlugin, type Lifecycle, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, StreamListener } from "../../core/ports/mod.ts";
 import { AgentError, assert, hasErrorCode } from "../../core/types/errors.ts";
+import { dnsZones } from "./extension.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
@@ -50,6 +51,7 @@ export const dnsPlugin: InternalPlugin = {
         const lookup = new Lookup({
           ...parts,
           executor,
+          zones: context.extensions(dnsZones),
           resolve: (name, types, settings) => recursors.resolve(name, types, settings),
         });
         const server = new DnsServer({

@@ -5,10 +5,11 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
-import { cnameDepthMax, type Lookup, type LookupResult, rcodeOf } from "./lookup.ts";
+import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";
 import { parseLookupTarget } from "./names.ts";
+import type { PluginZone } from "./plugin-zones.ts";
 import { withSubnetScope } from "./prepared.ts";
 import { rcodes } from "./records.ts";
 import type { Recursors } from "./recursors.ts";
@@ -109,23 +110,12 @@ export class DnsServer {
     const target = parseLookupTarget(query.labels, query.type, settings.zones);
     if (target.kind === "outside") {
       // This refusal has no EDNS record, even if the query had one.
-      if (settings.recursors.length === 0) return this.#write({ ...query, edns: undefined }, 0, refused, transport, settings);
-      return this.#recurse(query, client, settings);
+      if (!this.#canDelegate(query, settings)) return this.#write({ ...query, edns: undefined }, 0, refused, transport, settings);
+      return this.#delegate(query, client, settings);
     }
     const abandoned = this.#abandoned;
     if (abandoned.size > 0 && (abandoned.get(client.host) ?? 0) * abandoned.size >= abandonedMax) return this.#drop();
-    const question = {
-      labels: query.labels,
-      type: query.type,
-      clientType: query.type,
-      owner: undefined,
-      answersMax: answersMax(query, transport, settings.sizes),
-      edns: query.edns !== undefined,
-      host: client.host,
-      subnet: query.edns?.subnet,
-      depth: cnameDepthMax,
-      freshness: { isStale: false },
-    };
+    const question = questionOf(query, client, settings);
     const outcome = this.#options.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
     if (kept === undefined) {
@@ -136,18 +126,16 @@ export class DnsServer {
       const now = this.#options.clock.monotonic();
       (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
       if (target.kind === "reverse" && target.isParent) return this.#reverseParent(kept, client, settings);
-      if (found === undefined) return this.#recurse(kept, client, settings);
+      if (found === undefined) return this.#delegate(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? withSubnetScope(kept) : kept;
-      if (!question.freshness.isStale) return this.#write(echoed, flagAuthoritative, found, transport, settings);
-      this.#options.metrics.counter("dns.stale_answers").add(1);
-      return this.#write(
-        withStaleExtendedError(echoed, found.rcode),
-        flagAuthoritative,
-        withStaleTtl(found),
-        transport,
-        settings,
-      );
+      return this.#writeFound(echoed, question, found, transport, settings);
     });
+  }
+
+  #writeFound(query: DnsQuery, question: Question, found: LookupResult, transport: Transport, settings: Settings): Bytes {
+    if (!question.freshness.isStale) return this.#write(query, flagAuthoritative, found, transport, settings);
+    this.#options.metrics.counter("dns.stale_answers").add(1);
+    return this.#write(withStaleExtendedError(query, found.rcode), flagAuthoritative, withStaleTtl(found), transport, settings);
   }
 
   async #abandon(lookup: MaybePromise<unknown>, host: string): Promise<void> {
@@ -160,15 +148,34 @@ export class DnsServer {
     else abandoned.delete(host);
   }
 
-  /** The recursors do not know the addresses of the catalog, so they cannot deny their parents. */
+  /** Plugins and recursors do not know the catalog's addresses, so cannot deny their parents. */
   #reverseParent(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
     const empty = (of: DnsQuery) =>
       this.#write(of, flagAuthoritative, { ...refused, rcode: rcodes.success }, client.transport, settings);
-    if (settings.recursors.length === 0) return empty(query);
+    if (!this.#canDelegate(query, settings)) return empty(query);
     const kept = cloneQuery(query);
-    return then(this.#recurse(kept, client, settings), (reply) =>
+    return then(this.#delegate(kept, client, settings), (reply) =>
       reply !== undefined && ((reply[3] as number) & rcodeMask) === rcodes.nameError ? empty(kept) : reply,
     );
+  }
+
+  #canDelegate(query: DnsQuery, settings: Settings): boolean {
+    return settings.recursors.length > 0 || this.#options.lookup.pluginZoneOf(query.labels, settings) !== undefined;
+  }
+
+  /** Passes a name that is not the catalog's to the zone of a plugin, or else to the recursors. */
+  #delegate(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
+    const zone = this.#options.lookup.pluginZoneOf(query.labels, settings);
+    return zone === undefined ? this.#recurse(query, client, settings) : this.#queryPluginZone(zone, query, client, settings);
+  }
+
+  #queryPluginZone(zone: PluginZone, query: DnsQuery, client: QuerySender, settings: Settings): Promise<Bytes> | undefined {
+    const kept = this.#wait(query, client);
+    if (kept === undefined) return undefined;
+
+    const question = questionOf(kept, client, settings);
+    const outcome = this.#options.lookup.findInPluginZone(zone, question, settings);
+    return outcome.then((found) => this.#writeFound(kept, question, found, client.transport, settings));
   }
 
   #recurse(query: DnsQuery, client: QuerySender, settings: Settings): MaybePromise<Bytes | undefined> {
@@ -230,6 +237,21 @@ const refused: LookupResult = {
   more: false,
   anyFew: false,
 };
+
+function questionOf(query: DnsQuery, client: QuerySender, settings: Settings): Question {
+  return {
+    labels: query.labels,
+    type: query.type,
+    clientType: query.type,
+    owner: undefined,
+    answersMax: answersMax(query, client.transport, settings.sizes),
+    edns: query.edns !== undefined,
+    host: client.host,
+    subnet: query.edns?.subnet,
+    depth: cnameDepthMax,
+    freshness: { isStale: false },
+  };
+}
 
 function withSizeLimit(query: DnsQuery, size = Number.POSITIVE_INFINITY): DnsQuery {
   return query.edns !== undefined && query.edns.size > size ? { ...query, edns: { ...query.edns, size } } : query;

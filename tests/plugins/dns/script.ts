@@ -22,6 +22,7 @@ import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import type { ZoneExtension } from "../../../plugins/dns/extension.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
 import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";
 import { addressRecord, recordType } from "../../../plugins/dns/records.ts";
@@ -63,7 +64,10 @@ export interface Bench {
   respond(packet: Bytes, transport: "udp" | "tcp"): MaybePromise<Bytes | undefined>;
 }
 
-export function bench(random = constantRandom(0), { executesQueries = true } = {}): Bench {
+export function bench(
+  random = constantRandom(0),
+  { executesQueries = true, zones = [] as readonly ZoneExtension[] } = {},
+): Bench {
   const executor: QueryExecutor = { execute: () => Promise.reject(new AgentError("not-found", { message: "Query not found" })) };
   const agent = fakeAgent();
   const clock = new VirtualClock();
@@ -73,6 +77,7 @@ export function bench(random = constantRandom(0), { executesQueries = true } = {
   const lookup = new Lookup({
     ...common,
     random,
+    zones,
     executor: executesQueries ? executor : undefined,
     resolve: async (name, types) =>
       (recursor.get(name) ?? [])
