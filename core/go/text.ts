@@ -27,6 +27,11 @@ export function goQuote(text: string): string {
   return `"${text.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, goEscape)}"`;
 }
 
+/** Escapes the same characters as {@link goQuote}, but leaves quotes and backslashes alone. */
+export function escapeUnprintable(text: string): string {
+  return text.replace(/[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, goEscape);
+}
+
 function goEscape(character: string): string {
   const escaped = escapes[character];
   if (escaped !== undefined) return escaped;

@@ -192,6 +192,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["operator usage", "Usage counts", "group"],
   ["operator usage instances", "Count services and instances", () => load(import("./commands/operator-usage-instances.ts"))],
   ["plugin", "Plugins of your own", "group"],
+  ["plugin list", "List an agent's plugins and their errors", () => load(import("./commands/plugin-list.ts"))],
   ["plugin new", "Write a working plugin and its test", () => load(import("./commands/plugin-new.ts"))],
   ["probe", "Check that an agent is ready, or alive", () => load(import("./commands/probe.ts"))],
   ["reload", "Read the configuration files again", () => load(import("./commands/reload.ts"))],

@@ -15,10 +15,13 @@ export function agentPath(node: string, path: string): string {
   return node === "" ? `/v1/agent/${path}` : `/v1/agent/on/${node}/${path}`;
 }
 
-/** Like `orFail`, and explains the bare 404 with which an original Consul answers our own paths. */
+/** Consul 1.8 sends no body for an unknown path, and later releases send this text. */
+const unknownPath = /\(\)$|\(Invalid URL path: /;
+
+/** Like `orFail`, and explains the 404 with which an original Consul answers our own paths. */
 export function orFailWithNotFoundHint<Result>(what: string, work: Promise<Result>): Promise<Result> {
   const explained = work.catch((error: unknown) => {
-    if (!(error instanceof ApiError && error.status === 404 && error.message.endsWith("()"))) throw error;
+    if (!(error instanceof ApiError && error.status === 404 && unknownPath.test(error.message))) throw error;
     throw new CommandError(`${what}: this agent does not support the request. Select a Proconsul agent with -http-addr.`);
   });
   return orFail(what, explained);

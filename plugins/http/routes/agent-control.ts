@@ -18,6 +18,7 @@ import { coordinateJson, memberJson } from "../shapes.ts";
 import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
+import { agentPluginsRoute } from "./agent-plugins.ts";
 import { memberFilter } from "./filters.ts";
 import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
 import { prometheusContentType, prometheusText } from "./prometheus.ts";
@@ -29,6 +30,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/self", methods: ["GET"], needs: agentRead, handle: (request) => self(context, request) },
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...memberFailureEvidenceRoutes(context),
+    agentPluginsRoute(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",

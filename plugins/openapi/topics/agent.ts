@@ -59,6 +59,18 @@ const self = object({
   Meta: stringMap,
 });
 
+const plugin = object({
+  Name: [string, "The plugin's name, or the path of a module that could not be loaded."],
+  State: [
+    stringEnum("starting", "running", "failed", "stopped"),
+    "A plugin has failed if its import, `setup` or `start` has. After other errors it keeps running.",
+  ],
+  Required: [boolean, "Whether the agent refuses to run without it."],
+  Source: [string, "The path of its module, `built-in`, or `program` for an object of an embedding program."],
+  ErrorCount: [integer, "The number of errors since the agent started."],
+  LastError: orNull(object({ Message: string, Time: time })),
+});
+
 const toRead = "`agent:read` for the agent's node.";
 const toWrite = "`agent:write` for the agent's node.";
 const wan = queryParameter(
@@ -250,6 +262,11 @@ export const diagnosticsTopic: OperationGroup = {
       acl: `${toRead} It shows only the members whose nodes the token may read.`,
       uses: [queryParameter("node", string, "Selects one member."), wan],
       responses: { 200: jsonResponse(evidence, "The recent accusations, oldest first.") },
+    },
+    "GET /v1/agent/plugins": {
+      summary: "List plugins",
+      acl: toRead,
+      responses: { 200: jsonResponse(list(plugin), "The plugins of this agent. The built-in ones come last.") },
     },
     "GET /v1/agent/host": {
       summary: "Read facts about the machine",

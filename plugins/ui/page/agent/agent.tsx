@@ -2,6 +2,7 @@
  * The agent behind the page, whichever datacenter is chosen.
  *
  *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
+ *   plugins.tsx   its plugins
  *   log.tsx       its log; log-stream.ts follows it
  */
 
@@ -19,6 +20,7 @@ import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";
+import { Plugins } from "./plugins.tsx";
 
 /** Several times in each interval of the metrics, so that none is missed. */
 const metricsPollInterval = 3000;
@@ -43,6 +45,7 @@ export function Page() {
             <Certificates metrics={metrics.data} />
             <Releases />
           </div>
+          <Plugins />
           <Log />
         </div>
       ) : (

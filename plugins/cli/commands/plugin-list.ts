@@ -1,0 +1,43 @@
+/** `consul plugin list`: shows the plugins of a running agent. */
+import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { escapeUnprintable } from "../../../core/go/text.ts";
+import { openApi } from "../api/api.ts";
+import { type Fields, fieldText, recordListOf } from "../api/fields.ts";
+import { orFailWithNotFoundHint } from "../api/repair.ts";
+import { clientFlags } from "../client-flags.ts";
+import { CommandError, defineCommand, printLine, refuseArguments } from "../command.ts";
+import { formatTable } from "../table.ts";
+
+export const command = defineCommand({
+  usage: "consul plugin list [options]",
+  description: `
+Lists the plugins of a running agent with their state and last error: yours first, then the built-in ones. A plugin is "failed"
+if its import, setup or start has failed. After other errors it keeps running. With ACLs, the token needs agent:read.`,
+  examples: [{ purpose: "See whether a plugin runs, or why it does not", line: "consul plugin list" }],
+  flags: {
+    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "A table, or JSON as in the HTTP API." },
+    ...clientFlags,
+  },
+  async run(call) {
+    const { context, flags, args } = call;
+    refuseArguments(args);
+    if (flags.format !== "pretty" && flags.format !== "json")
+      throw new CommandError(`Invalid format "${flags.format}": use pretty or json`);
+
+    const api = await openApi(call);
+    const plugins = recordListOf(await orFailWithNotFoundHint("Error listing plugins", api.getJson("/v1/agent/plugins", {})));
+
+    if (flags.format === "json") printLine(context, indentJson(jsonInInsertionOrder(plugins)));
+    else printLine(context, formatTable([["Name", "State", "Required", "Source", "Last Error"], ...plugins.map(rowOf)]));
+    return 0;
+  },
+});
+
+function rowOf(plugin: Fields): string[] {
+  const cells = ["Name", "State", "Required", "Source"].map((name) => fieldText(plugin, name));
+  const error = plugin["LastError"];
+  const errorText = error ? `${fieldText(error, "Time")} ${fieldText(error, "Message")}` : "-";
+
+  // An error may quote a request, and a terminal would obey the control characters in it.
+  return [...cells, errorText].map(escapeUnprintable);
+}
