@@ -15,6 +15,7 @@ import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { addCheckType } from "./extensions/check-types.ts";
+import { addDnsZone } from "./extensions/dns-zones.ts";
 import { addListener } from "./extensions/events.ts";
 import { guardInternals, internalsKey } from "./extensions/internals.ts";
 import { addMetricSink } from "./extensions/metric-sinks.ts";
@@ -130,6 +131,7 @@ export class PluginInstance implements InternalPlugin {
       addTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "task")),
       addLeaderTask: (task) => void this.#tasks.push(new TaskRunner(duringSetup(), task, "leader task")),
       addSnapshotTarget: (provider) => addSnapshotTarget(duringSetup(), provider),
+      addDnsZone: (zone) => addDnsZone(duringSetup(), zone),
       addMetricSink: (sink) => addMetricSink(duringSetup(), sink),
       on: (name, listener) => addListener(duringSetup(), name, listener),
     };

@@ -47,6 +47,10 @@ export {
 
 export type { DiscoveryContext, DiscoveryKey, DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
 
+// DNS zones.
+
+export type { DnsAnswer, DnsZone, DnsZoneContext, DnsZoneQuery } from "./extensions/dns-zones.ts";
+
 // Targets for scheduled snapshots.
 
 export type { SnapshotTarget, SnapshotTargetProvider } from "../../core/plugin/server.ts";

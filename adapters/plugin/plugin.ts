@@ -16,6 +16,7 @@ import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
 import type { Client } from "../client/create.ts";
 import type { CheckType } from "./extensions/check-types.ts";
 import type { PluginCommand } from "./extensions/commands.ts";
+import type { DnsZone } from "./extensions/dns-zones.ts";
 import type { PluginEvents } from "./extensions/events.ts";
 import type { Metric } from "./extensions/metric-sinks.ts";
 import type { PluginMiddleware } from "./extensions/middleware.ts";
@@ -134,6 +135,18 @@ export interface PluginContext<Config = unknown> {
   addLeaderTask(task: Task): void;
   /** Stores the scheduled snapshots whose `path` has the provider's URL scheme. */
   addSnapshotTarget(provider: SnapshotTargetProvider): void;
+  /**
+   * Answers the DNS queries for a domain, on the agent's DNS ports if it has any. Queries get
+   * SERVFAIL while the plugin is not running.
+   *
+   * @throws If another zone has the same domain, or if it is within the agent's own domains.
+   * @example
+   * addDnsZone({
+   *   domain: "acme.internal",
+   *   resolve: ({ name }) => [{ type: "A", name, ttl: 30, data: "10.0.0.1" }],
+   * });
+   */
+  addDnsZone(zone: DnsZone): void;
   /**
    * Calls `sink` with every measurement while the plugin runs. That can be many thousand times per
    * second, so only collect values there, and send them from a task.

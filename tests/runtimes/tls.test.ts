@@ -7,9 +7,11 @@ import { createServer } from "node:tls";
 import type * as x509Types from "@peculiar/x509";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
+import type { DnsZone, Plugin } from "../../adapters/plugin/mod.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { readFrame, writeFrame } from "../../core/dns/frames.ts";
+import { encodeDnsQuery } from "../../core/dns/packets.ts";
 import { encodeFrame, FrameReader, frameType } from "../../core/peers/frames.ts";
 import { encodeHello } from "../../core/peers/handshake.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
@@ -340,6 +342,17 @@ describe("an agent's certificates", () => {
     const response = await readFrame({ stream, held: new Uint8Array(0) });
     stream.abort(new Error("done"));
     assert.match([...(response ?? [])].join(), /,0,4,127,0,0,1\b/);
+  });
+
+  scene("DNS over TLS serves the zone of a plugin", async ({ start }) => {
+    const zone: DnsZone = { domain: "acme", resolve: ({ name }) => [{ type: "A", name, data: "10.0.0.7" }] };
+    const plugin: Plugin = { name: "acme", setup: ({ addDnsZone }) => addDnsZone(zone) };
+    const agent = await start({ ports: { dns_tls: 0 } }, { plugins: [plugin] });
+    const stream = await runtime.tls.wrap(await connect(agent, "dns_tls"), "client", { ...showing(), protocols: ["dot"] });
+    await writeFrame(stream, encodeDnsQuery("db.acme", 1)!);
+    const response = await readFrame({ stream, held: new Uint8Array(0) });
+    stream.abort(new Error("done"));
+    assert.match([...(response ?? [])].join(), /,0,4,10,0,0,7\b/);
   });
 
   scene("ca_path loads CA certificates from nested directories", async ({ start, folder }) => {
