@@ -16,6 +16,7 @@ export interface WriteOptions extends CallOptions {
   readonly cas?: number;
 }
 
+/** The options of `kv.put`. */
 export interface PutOptions extends WriteOptions {
   /** An unsigned 64-bit number to store with the value. Default: 0, also for an existing key. */
   readonly flags?: number | bigint;

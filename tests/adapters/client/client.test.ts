@@ -41,6 +41,13 @@ describe("proconsul/client", () => {
     assert.deepEqual(paths, [`/v1/agent/service/deregister/${second.id}`]);
   });
 
+  it("kv.transaction reports a missing permission as a failed operation", async () => {
+    await using secured = await createAgent({ config: { acl: { enabled: true, default_policy: "deny" } } });
+    const { kv } = createClient({ address: secured.url!, timeout: waitLimit });
+    const result = await kv.transaction([{ verb: "set", key: "a", value: 1 }]);
+    assert.match(result.ok ? "" : result.errors[0]!.message, /Permission denied/);
+  });
+
   it("a registration of proconsul/client recovers in the catalog after its first token has ended", async () => {
     const management = crypto.randomUUID();
     const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: management, agent: management } };
