@@ -14,7 +14,7 @@ export interface ZoneExtension {
     context: { readonly signal: AbortSignal; readonly remoteAddress: string },
   ): unknown;
   /** Called if `resolve` throws, times out or returns a malformed record. */
-  onError(error: unknown): void;
+  onError(error: unknown, queriedName: string): void;
 }
 
 export const dnsZones: ExtensionPoint<ZoneExtension> = { name: "dns-zones" };

@@ -74,7 +74,7 @@ export class PluginZones {
       return records;
     } catch (error) {
       controller.abort(error);
-      extension.onError(error);
+      extension.onError(error, query.name);
       return "failed";
     } finally {
       lookups.leave(question.host);

@@ -42,7 +42,7 @@ describe("addDnsZone", () => {
 
     const [first, ...others] = (await (await agent.fetch("/v1/agent/plugins")).json()) as Record<string, unknown>[];
     const LastError = {
-      Message: "failed in the DNS zone acme.internal: records[0].data must be an IPv4 address",
+      Message: "failed in a DNS zone: bad.acme.internal: records[0].data must be an IPv4 address",
       Time: new Date(statusOf(agent, "hosts").lastError!.time).toISOString(),
     };
     assert.deepEqual(first, { Name: "hosts", State: "running", Required: false, Source: "program", ErrorCount: 1, LastError });

@@ -3,6 +3,7 @@ import { callback, nonEmpty } from "../../../core/types/rules.ts";
 import { dnsZones, parseZoneDomain } from "../../../plugins/dns/extension.ts";
 import { parseFields } from "../support/arguments.ts";
 import type { PluginScope } from "../support/scope.ts";
+import { describeThrown } from "../support/status.ts";
 
 /** A domain whose DNS queries a plugin answers. DNS has no tokens, so anyone can query it. */
 export interface DnsZone {
@@ -68,9 +69,9 @@ export function addDnsZone({ internals, status, stopping }: PluginScope, zone: D
     // Queries do not wait for `start`: after a prompt SERVFAIL, a resolver tries another agent.
     isAvailable: () => status.state === "running",
     resolve: (query, context) => zone.resolve(query, context),
-    onError(error) {
+    onError(error, queriedName) {
       // Stopping the plugin makes the pending calls of its client reject.
-      if (!stopping.aborted) status.reportError(`failed in the DNS zone ${domain}`, error);
+      if (!stopping.aborted) status.reportError("failed in a DNS zone", `${queriedName}: ${describeThrown(error)}`);
     },
   });
 }
