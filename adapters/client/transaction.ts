@@ -1,6 +1,6 @@
 /** KV transactions over /v1/txn. */
 import { parseWithExactFlags, stringifyWithExactFlags } from "../../core/types/kv-flags.ts";
-import { integer, listOf, nonEmpty, object, oneOf, optionsOf, type Rule } from "../../core/types/rules.ts";
+import { integer, listOf, nonEmpty, object, oneOf, parseFields, type Rule } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { type CallOptions, callRules, encodeBody, type Transport } from "./transport.ts";
@@ -75,11 +75,8 @@ const verbRule = oneOf(...(Object.keys(fieldsByVerb) as KvOperation["verb"][]));
 const operationRule: Rule<ParsedOperation> = (given, name) => {
   const verb = verbRule(object(given, name).verb, `${name}.verb`);
   const rules = { verb: verbRule, key: nonEmpty, ...fieldsByVerb[verb] };
-  const operation = optionsOf<Pick<ParsedOperation, "verb" | "key">>(rules)(given, name);
-
-  const missing = Object.keys(rules).find((field) => field !== "flags" && !(field in operation));
-  if (missing) throw new TypeError(`${name}.${missing} is required for "${verb}"`);
-  return operation;
+  const required = Object.keys(rules).filter((field) => field !== "flags") as (keyof typeof rules)[];
+  return parseFields<Pick<ParsedOperation, "verb" | "key">>(rules, required, given, name);
 };
 
 export async function runTransaction(

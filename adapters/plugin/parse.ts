@@ -1,9 +1,8 @@
 /** Checks the shape of a plugin, which may come from plain JavaScript. */
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { boolean, callback, listOf, nonEmpty, type Rules, rule } from "../../core/types/rules.ts";
+import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule } from "../../core/types/rules.ts";
 import { parseCommand } from "./extensions/commands.ts";
 import type { Plugin, PluginLifecycle } from "./plugin.ts";
-import { parseFields } from "./support/arguments.ts";
 import { schemaRule } from "./support/schema.ts";
 
 const providerRule = rule<DiscoveryProvider>(
@@ -35,7 +34,7 @@ export function parsePlugin(given: unknown): Plugin {
   if (fields.discover !== undefined) {
     const other = (["setup", "commands", "providers"] as const).find((key) => fields[key] !== undefined);
     if (other !== undefined) throw new TypeError(`${label} has both ${other} and discover. Move discover into providers`);
-    return { name: fields.name, providers: [providerRule(given, label)] };
+    return { name: fields.name, required: fields.required === true, providers: [providerRule(given, label)] };
   }
 
   if (Object.hasOwn(fields, "start") || Object.hasOwn(fields, "stop"))

@@ -21,13 +21,19 @@ const clusterWaitMax: Millis = 10_000;
 const waitingCallsMax = 1000;
 
 /** After these errors a request has certainly had no effect, so even a write can be repeated. */
-const noClusterMessages = [notRunningMessage, noKnownServersMessage, noLeader().message, dialPrefix, aclNotBootstrappedError().message];
+const noClusterMessages = [
+  notRunningMessage,
+  noKnownServersMessage,
+  noLeader().message,
+  dialPrefix,
+  aclNotBootstrappedError().message,
+];
 /** A session needs a healthy node, which the leader registers shortly after the agent joins. */
 const nodeNotRegistered = /Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state/;
 
 const errorOwners = new WeakMap<object, StatusTracker>();
 
-/** Returns the plugin whose request failed with this error. The stack of the error does not tell. */
+/** Returns the plugin whose request failed with this error. Its stack does not show that. */
 export function ownerOfClientError(error: unknown): StatusTracker | undefined {
   return errorOwners.get(Object(error));
 }

@@ -8,7 +8,7 @@ import type { UserEvent } from "../api/events.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { ServiceDefinition } from "../config/definitions/definitions.ts";
 
-/** The events of `InternalContext.hooks`, each with the type of the value that its listeners get. */
+/** The events of `InternalContext.hooks`, each with the value that its listeners get. */
 export interface HookTypes {
   /**
    * All listeners are called. If one throws, the error is logged and the others are still called.

@@ -143,7 +143,7 @@ export function pluginConfigKeys(plugins: readonly AnyPlugin[]): readonly string
 }
 
 /** Throws `config-invalid` if the runtime lacks a port that the plugin needs. */
-export function requireCapabilities(plugin: AnyPlugin, runtime: Runtime): void {
+function requireCapabilities(plugin: AnyPlugin, runtime: Runtime): void {
   const missing = (plugin.needs ?? []).filter((capability: Capability) => runtime[capability] === undefined);
   if (missing.length === 0) return;
   throw new AgentError("config-invalid", {

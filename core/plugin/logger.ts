@@ -4,7 +4,7 @@ import { isError, messageOf } from "../types/errors.ts";
 import { typeOf } from "../types/rules.ts";
 
 /** Values that are appended to a log message as `key=value`. */
-export type LogFields = Readonly<Record<string, unknown>>;
+type LogFields = Readonly<Record<string, unknown>>;
 
 /**
  * Writes to the agent's log, under the plugin's name. Messages below the agent's `log_level` are

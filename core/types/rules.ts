@@ -123,6 +123,19 @@ export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>>
   };
 }
 
+/** Applies {@link optionsOf}, and also throws if one of the `required` keys is missing. */
+export function parseFields<Fields>(
+  rules: Rules<Fields>,
+  required: readonly (keyof Fields & string)[],
+  given: unknown,
+  name: string,
+): Parsed<Fields> {
+  const parsed = optionsOf(rules)(given, name);
+  const missing = required.find((key) => parsed[key] === undefined);
+  if (missing !== undefined) throw new TypeError(`${name}.${missing} is required`);
+  return parsed;
+}
+
 interface ArgumentParser {
   /** Returns the argument in its normal form. */
   parseArgument<Value>(rule: Rule<Value>, value: unknown, name: string): Value;

@@ -10,14 +10,15 @@
  */
 import { isIPv6 } from "node:net";
 import { definePlugin } from "proconsul/plugin";
-import { z } from "zod";
 
 export default definePlugin({
   name: "dns-zone",
-  config: z.strictObject({
-    domain: z.string().default("acme.internal"),
-    ttl_seconds: z.int().nonnegative().default(30),
-  }),
+  config: {
+    parse({ domain = "acme.internal" }) {
+      if (typeof domain !== "string") throw new Error("domain must be a string");
+      return { domain };
+    },
+  },
   setup({ config, consul, addDnsZone }) {
     addDnsZone({
       domain: config.domain,
@@ -28,7 +29,7 @@ export default definePlugin({
 
         // The agent checks the addresses, and picks the records of the queried type.
         const addresses = entry.text.match(/\S+/g) ?? [];
-        return addresses.map((data) => ({ type: isIPv6(data) ? "AAAA" : "A", name, ttl: config.ttl_seconds, data }));
+        return addresses.map((data) => ({ type: isIPv6(data) ? "AAAA" : "A", name, ttl: 30, data }));
       },
     });
   },

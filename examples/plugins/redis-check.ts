@@ -7,7 +7,6 @@
 import { Buffer } from "node:buffer";
 import { connect } from "node:net";
 import { definePlugin } from "proconsul/plugin";
-import { z } from "zod";
 
 const replyLengthMax = 1024;
 
@@ -16,11 +15,15 @@ export default definePlugin({
   setup({ addCheckType }) {
     addCheckType({
       name: "redis",
-      settings: z.strictObject({
-        host: z.string().default("127.0.0.1"),
-        port: z.int().min(1).max(65535).default(6379),
-        password: z.string().optional(),
-      }),
+      settings: {
+        parse({ host = "127.0.0.1", port = 6379, password, ...others }) {
+          for (const key of Object.keys(others)) throw new Error(`unknown key ${key}`);
+          if (typeof host !== "string") throw new Error("host must be a string");
+          if (typeof port !== "number" || port < 1 || port > 65535) throw new Error("port must be a number from 1 to 65535");
+          if (password !== undefined && typeof password !== "string") throw new Error("password must be a string");
+          return { host, port, password };
+        },
+      },
       async run({ host, port, password }, { signal }) {
         const socket = connect({ host, port, signal });
         if (password !== undefined) socket.write(encodeCommand("AUTH", password));

@@ -5,7 +5,7 @@
 import { parseSocketIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { unreachable } from "../../core/types/errors.ts";
-import { boolean, integer, listOf, oneOf, optionsOf, type Rule, rule, string } from "../../core/types/rules.ts";
+import { boolean, integer, listOf, oneOf, parseFields, type Rule, rule, string } from "../../core/types/rules.ts";
 import { encodeRecordData, encodeTxt } from "./message.ts";
 import { isDomainName, splitName } from "./names.ts";
 import { addressRecord, type DnsRecord, recordTypes } from "./records.ts";
@@ -43,7 +43,7 @@ export function parseZoneRecords(given: unknown, queriedName: string): DnsRecord
 
 function parseRecord(given: unknown, path: string, queriedName: string): DnsRecord {
   // Records that `dns-packet` has decoded have `class` and `flush`. The latter is only for mDNS.
-  const { type, name, ttl, data } = parseFields(
+  const { type, name, ttl, data } = parseWithDefaults(
     { type: supportedType, name: string, ttl: integer(0, ttlMax), data: unchecked, class: oneOf("IN"), flush: boolean },
     { ttl: 0, class: "IN", flush: false },
     given,
@@ -64,7 +64,7 @@ function parseRecord(given: unknown, path: string, queriedName: string): DnsReco
       return { kind: "name", type: recordTypes[type], owner, ttl, target: domainName(data, dataPath) };
     case "SRV": {
       const rules = { target: domainName, port: uint16, priority: uint16, weight: uint16 };
-      return { kind: "srv", owner, ttl, ...parseFields(rules, { priority: 0, weight: 0 }, data, dataPath) };
+      return { kind: "srv", owner, ttl, ...parseWithDefaults(rules, { priority: 0, weight: 0 }, data, dataPath) };
     }
     case "TXT": {
       const texts = Array.isArray(data) ? listOf(text)(data, dataPath) : [text(data, dataPath)];
@@ -72,13 +72,13 @@ function parseRecord(given: unknown, path: string, queriedName: string): DnsReco
       return { kind: "data", type: recordTypes.TXT, owner, ttl, data: encodeTxt(texts) };
     }
     case "MX": {
-      const fields = parseFields({ exchange: domainName, preference: uint16 }, { preference: 0 }, data, dataPath);
+      const fields = parseWithDefaults({ exchange: domainName, preference: uint16 }, { preference: 0 }, data, dataPath);
       const encoded = encodeRecordData(type, { ...fields, exchange: `${fields.exchange}.` });
       return { kind: "data", type: recordTypes.MX, owner, ttl, data: encoded };
     }
     case "CAA": {
       const rules = { tag: caaTag, value: string, flags: integer(0, 0xff), issuerCritical: boolean };
-      const fields = parseFields(rules, { flags: 0, issuerCritical: false }, data, dataPath);
+      const fields = parseWithDefaults(rules, { flags: 0, issuerCritical: false }, data, dataPath);
       return { kind: "data", type: recordTypes.CAA, owner, ttl, data: encodeRecordData(type, fields) };
     }
     default:
@@ -93,15 +93,12 @@ function parseAddress(type: "A" | "AAAA", data: unknown, path: string): Bytes {
 }
 
 /** Refuses unknown fields. Those without a default are required. */
-function parseFields<Fields>(
+function parseWithDefaults<Fields>(
   rules: { readonly [Key in keyof Fields]: Rule<Fields[Key]> },
   defaults: Partial<NoInfer<Fields>>,
   given: unknown,
   path: string,
 ): Fields {
-  const fields = { ...defaults, ...optionsOf<object>(rules)(given, path) };
-
-  const missing = Object.keys(rules).find((key) => !(key in fields));
-  if (missing !== undefined) throw new TypeError(`${path}.${missing} is required`);
-  return fields as Fields;
+  const required = Object.keys(rules).filter((key) => !(key in defaults));
+  return { ...defaults, ...parseFields<Record<string, unknown>>(rules, required, given, path) } as Fields;
 }

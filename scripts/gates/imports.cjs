@@ -4,7 +4,7 @@ const rule = (name, from, to) => ({ name, severity: "error", from, to });
 const { layers, optional, publicOnly } = require("./layers.cjs");
 
 const inOptional = `^plugins/(${optional.join("|")})/`;
-const publicInterface = "^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$";
+const pluginEntries = "^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$";
 const libraries = "^(?!core/|plugins/|adapters/)";
 /** The files of auto-join that call providers, and the rendezvous server. */
 const notOfProviders = "(?:(?:plugin|source|options|built-in)[.]ts|rendezvous/(?!client[.]ts))";
@@ -77,19 +77,19 @@ module.exports = {
       },
     ),
     rule(
-      "these plugins use only the public interface",
+      "these plugins use only the entry files for plugins",
       { path: `^plugins/(${publicOnly.join("|")})/` },
-      { pathNot: `^plugins/$1/|${publicInterface}|${libraries}` },
+      { pathNot: `^plugins/$1/|${pluginEntries}|${libraries}` },
     ),
     rule(
-      "auto-join providers use only the public interface",
+      "auto-join providers use only the entry files for plugins",
       { path: ofProviders },
-      { pathNot: `${ofProviders}|${publicInterface}|${libraries}` },
+      { pathNot: `${ofProviders}|${pluginEntries}|${libraries}` },
     ),
     rule(
       "optional plugins reach internals only through internal.ts",
       { path: inOptional },
-      { pathNot: `^plugins/$1/|${publicInterface}|^(core/agent|plugins/http)/internal[.]ts$|${libraries}` },
+      { pathNot: `^plugins/$1/|${pluginEntries}|^(core/agent|plugins/http)/internal[.]ts$|${libraries}` },
     ),
     rule(
       "only the presets import an optional plugin",

@@ -15,7 +15,7 @@ const builtInFeatures = [
   "docker-check",
   "os-service-check",
 ];
-/** These plugins can be deleted, too, and use only the public interface. */
+/** These plugins can be deleted, too, and use only what `proconsul/unstable` exports. */
 const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule", "kubernetes-sync"];
 const optional = [...builtInFeatures, ...publicOnly];
 

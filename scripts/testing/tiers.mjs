@@ -109,7 +109,7 @@ const rows = [
     everywhere: "long",
     group,
   })),
-  { files: /^(?:library|examples|bench)\//, once: "default", everywhere: "long", group: "library" },
+  { files: /^(?:library|bench)\//, once: "default", everywhere: "long", group: "library" },
 ];
 
 /**

@@ -1,5 +1,3 @@
-/** Calls by service name through axios, got, ws, undici, grpc-js and redis. */
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { after, before } from "node:test";
@@ -16,7 +14,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { missingProgram } from "../support/system.ts";
+import { needsRedis, startRedis } from "../support/redis.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 type Site = ReturnType<typeof createSite>;
@@ -91,12 +89,10 @@ function connectGrpc({ consul }: Site, service: string, options: grpc.ChannelOpt
   return { client, call, [Symbol.dispose]: () => client.close() };
 }
 
-async function startRedis(site: Site, service: string) {
+async function startListedRedis(site: Site, service: string) {
   const { port, kill } = await site.start(service, service);
   kill();
-  const child = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", ""]);
-  await new Promise((ready) => child.stdout.on("data", (text) => `${text}`.includes("Ready to accept") && ready(true)));
-  return { port, child, [Symbol.dispose]: () => void child.kill("SIGKILL") };
+  return startRedis("", port);
 }
 
 describe("other clients with the discovery of proconsul/fetch", () => {
@@ -209,11 +205,10 @@ describe("other clients with the discovery of proconsul/fetch", () => {
     await assert.rejects(channel.call("Hang"), /DEADLINE_EXCEEDED/);
   });
 
-  const needsRedis = { skip: missingProgram("redis-server", "redis-server") };
   it("redis follows watchEndpoint to a failover, back, and away from a crashed server", needsRedis, async () => {
     using site = createSite(agent.url!);
-    using primary = await startRedis(site, "redis");
-    using spare = await startRedis(site, "redis-spare");
+    using primary = await startListedRedis(site, "redis");
+    using spare = await startListedRedis(site, "redis-spare");
     await site.configure("service-resolver", "redis", { Failover: { "*": { Service: "redis-spare" } } });
     const steps = [
       () => site.list("redis", "redis", primary.port, { Status: "critical" }),

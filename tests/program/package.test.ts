@@ -205,8 +205,7 @@ Work, WriteOptions`;
     const source = `import { createAgent, createCluster } from "proconsul";
 import type { ConsulVariables } from "proconsul/edge";
 import { createAgent as createWebAgent } from "proconsul/web";
-declare module "proconsul" { interface ConfigInput { racks?: object } }
-createAgent({ config: { racks: {}, ui_config: { enabled: true }, tls: { https: { ca_file: "a" } } } });
+createAgent({ config: { plugins: { racks: { config: {} } }, ui_config: { enabled: true }, tls: { https: { ca_file: "a" } } } });
 ${wrong.map((line) => `// @ts-expect-error\n${line};`).join("\n")}`;
     writeFileSync(join(app, "config-types.ts"), source);
     compile("--noEmit", "client-types.ts", "fetch-types.ts", "config-types.ts");

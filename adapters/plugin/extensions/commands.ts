@@ -8,13 +8,13 @@ import {
   mapOf,
   nonEmpty,
   oneOf,
+  parseFields,
   type Rule,
   type Rules,
   rule,
   string,
 } from "../../../core/types/rules.ts";
 import type { Client } from "../../client/create.ts";
-import { parseFields } from "../support/arguments.ts";
 
 /** A subcommand of `consul`. It runs in the process of the command line, and not in an agent. */
 export interface PluginCommand<Flags extends CommandFlags = CommandFlags> {

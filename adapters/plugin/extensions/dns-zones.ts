@@ -1,7 +1,6 @@
 /** `addDnsZone`: lets a plugin answer the DNS queries for a domain. */
-import { callback, nonEmpty } from "../../../core/types/rules.ts";
+import { callback, nonEmpty, parseFields } from "../../../core/types/rules.ts";
 import { dnsZones, parseZoneDomain } from "../../../plugins/dns/extension.ts";
-import { parseFields } from "../support/arguments.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";
 

@@ -1,8 +1,7 @@
 /** `addMiddleware`: puts Hono middleware in front of the HTTP API. */
 import type { MiddlewareHandler } from "hono";
-import { callback, type Rules, rule } from "../../../core/types/rules.ts";
+import { callback, parseFields, type Rules, rule } from "../../../core/types/rules.ts";
 import { httpMiddleware } from "../../../plugins/http/hono.ts";
-import { parseFields } from "../support/arguments.ts";
 import { isResponse, notRunningResponse, responseForError } from "../support/responses.ts";
 import type { PluginScope } from "../support/scope.ts";
 

@@ -2,7 +2,7 @@
 import { aclResources, isNamedResource } from "../../../core/acl/authorizer.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { listOf, nonEmpty, oneOf, type Rules, rule, string, typeOf } from "../../../core/types/rules.ts";
+import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/types/rules.ts";
 import { bodyBytesMax, toWebRequest } from "../../../plugins/http/hono.ts";
 import { errorReply, HttpError } from "../../../plugins/http/reply.ts";
 import { anyCancel } from "../../../plugins/http/request.ts";
@@ -11,7 +11,6 @@ import { cleanPath } from "../../../plugins/http/target.ts";
 import { readToken } from "../../../plugins/http/token.ts";
 import type { Client } from "../../client/create.ts";
 import { ConsulError } from "../../client/errors.ts";
-import { parseFields } from "../support/arguments.ts";
 import { createInProcessClient, type InProcessClient } from "../support/client.ts";
 import { hasResponse, isResponse, notRunningResponse, responseForError, withResponse } from "../support/responses.ts";
 import type { PluginScope } from "../support/scope.ts";
@@ -120,7 +119,7 @@ function parsePermission(given: unknown, name: string): RoutePermission | "none"
   const hasName = permission.name !== undefined;
   const hasDefaultName = resource === "agent" || resource === "node";
   if (hasName && !isNamedResource(resource)) throw new TypeError(`${name}.name must be left out for the resource "${resource}"`);
-  if (!hasName && isNamedResource(resource) && !hasDefaultName) throw new TypeError(`${name}.name is missing`);
+  if (!hasName && isNamedResource(resource) && !hasDefaultName) throw new TypeError(`${name}.name is required`);
   return permission;
 }
 

@@ -64,7 +64,7 @@ describe("the settings of a plugin", () => {
       [{ name, start() {} }, /must return \{ start, stop \} from its setup/],
       [{ name, setup() {}, discover() {} }, /Move discover into providers/],
       [{ name, config: { schema: z.object({}) } }, /config must be a Standard Schema/],
-      [{ name, commands: [{ name: "a", summary: "A" }] }, /commands\[0\]\.run is missing/],
+      [{ name, commands: [{ name: "a", summary: "A" }] }, /commands\[0\]\.run is required/],
     ];
     for (const [plugin, message] of cases) await assert.rejects(createAgent({ plugins: [plugin as Plugin] }), message);
   });

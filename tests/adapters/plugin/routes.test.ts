@@ -136,7 +136,7 @@ describe("a plugin's route", () => {
       [{ methods: [] }, /methods is empty/],
       [{ permissions: "none" }, /The nearest is "permission"/],
       [{ permission: "open" }, /must be "none" or/],
-      [{ permission: { resource: "key", action: "read" } }, /name is missing/],
+      [{ permission: { resource: "key", action: "read" } }, /name is required/],
       [{ permission: { resource: "operator", action: "read", name: "a" } }, /name must be left out/],
     ];
     await using agent = await agentWith(({ addRoute }) => {

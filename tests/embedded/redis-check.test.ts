@@ -1,23 +1,11 @@
 /** The example check type, against a real Redis. */
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import redisCheck from "../../examples/plugins/redis-check.ts";
 import { createAgent } from "../support/embedded.ts";
-import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { missingProgram } from "../support/system.ts";
+import { needsRedis, startRedis } from "../support/redis.ts";
 
-async function startRedis(password: string) {
-  const [port = 0] = await freePorts(1);
-  const child = spawn("redis-server", ["--bind", "127.0.0.1", "--port", `${port}`, "--save", "", "--requirepass", password]);
-  await new Promise((resolve, reject) => {
-    child.stdout.on("data", (text) => `${text}`.includes("Ready to accept") && resolve(true));
-    child.on("exit", (code) => reject(new Error(`redis-server exited with ${code}`)));
-  });
-  return { port, child, [Symbol.dispose]: () => void child.kill("SIGKILL") };
-}
-
-describe("examples/plugins/redis-check.ts", { skip: missingProgram("redis-server", "redis-server") }, () => {
+describe("examples/plugins/redis-check.ts", needsRedis, () => {
   it("the Redis check passes only while Redis responds and accepts the password", async () => {
     const password = "sésame";
     using redis = await startRedis(password);
