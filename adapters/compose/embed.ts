@@ -18,6 +18,7 @@ import type { ChangesOptions } from "../../core/api/changes.ts";
 import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
 import type { StoreApi } from "../../core/api/store.ts";
+import type { Change } from "../../core/catalog/model/changes.ts";
 import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
@@ -146,7 +147,7 @@ export interface AgentHandle {
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
   /** `for await (const change of agent.changes({ prefix: "config/" }))`: each once, in order. */
-  readonly changes: AgentApi["changes"];
+  changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /** The versions of a key that are kept, newest first. Their number is their `modifyIndex`. */
   history(key: string, where?: Where): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
   /** The agent of any node: its checks, maintenance, and removing its services. */

@@ -4,7 +4,7 @@
  */
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
-import { connectApi, connectPlugin } from "../../plugins/connect/plugin.ts";
+import { connectPlugin } from "../../plugins/connect/plugin.ts";
 import { followPlugin } from "../../plugins/follow/plugin.ts";
 import { joinCodesPlugin } from "../../plugins/join-codes/plugin.ts";
 import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
@@ -12,7 +12,7 @@ import { repairPlugin } from "../../plugins/repair/plugin.ts";
 
 /** The web UI. It is not among `featurePlugins`, because it is larger than all of them. */
 export { uiPlugin } from "../../plugins/ui/plugin.ts";
-export { aclPlugin, connectApi, connectPlugin, followPlugin, joinCodesPlugin, preparedQueriesPlugin, repairPlugin };
+export { aclPlugin, connectPlugin, followPlugin, joinCodesPlugin, preparedQueriesPlugin, repairPlugin };
 
 /** All of them, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin

@@ -25,7 +25,7 @@ export interface Streams {
    * connection then replaces it, as soon as that loses nothing.
    */
   readonly edition?: () => number;
-  /** The budget of all listeners, in which each accepted connection has its account. */
+  /** @unstable The budget of all listeners, in which each accepted connection has its account. */
   readonly budget?: () => ConnectionBudget;
   /** Port 0 picks a free port. Rejects with `address-in-use`. */
   listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
@@ -55,7 +55,7 @@ export interface StreamListener {
 export interface ByteStream {
   readonly local: Address;
   readonly remote: Address;
-  /** An accepted connection has it. Charge it with all that the peer makes this process hold. */
+  /** @unstable Set on an accepted connection. Charge it with the memory that the peer uses. */
   readonly account?: ConnectionAccount | undefined;
   /**
    * The next bytes, or undefined at the end. Only one read at a time. A caller that does not read

@@ -6,6 +6,8 @@ import { ts } from "./typescript.mjs";
 const listFile = "scripts/gates/plugin-api.txt";
 /** All of these are frozen for a major version, whether they are exported or not. */
 const reachableMax = 100;
+/** The log, the store, budgets and RPC framing. Only `proconsul/unstable` may lead to them. */
+const internalTypes = ["Command", "StoreApi", "InternalContext", "ConnectionBudget", "CacheBudget", "Fields"];
 
 const header = `// The public interface for plugins. \`scripts/reference api\` writes this file.
 // A line that changes or goes may break plugins; see "The public interface" in CONTRIBUTING.md.`;
@@ -18,8 +20,11 @@ export function pluginApiList() {
   const exported = exportsOf(entry);
   const ofClient = reachableFrom(exported.filter(({ file }) => file.startsWith("adapters/client/")));
   const own = reachableFrom(exported).filter((declaration) => !ofClient.includes(declaration));
+  const stableEntries = readEntries().filter(({ name }) => name !== "proconsul/unstable");
+  const leaked = reachableFrom(stableEntries.flatMap(exportsOf)).filter(({ name }) => internalTypes.includes(name));
 
   const errors = [
+    ...leaked.map(({ name, file }) => `${file}: ${name} is internal, but a stable entry point reaches it`),
     own.length > reachableMax && `${own.length} declarations are reachable from ${entry.name}; at most ${reachableMax}`,
     /^export (?:type )?\*/m.test(entry.source.text) && `${entry.name} must list each name, without "export *"`,
     ...exported.map(({ name, file, comment }) => comment === "" && `${file}: ${name} is public, and needs a doc comment`),
