@@ -241,9 +241,8 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     plugins: [...prepared.plugins, clients],
     createServer,
     network: listen === "none" ? undefined : preset.network,
-    onEnd: (code) => {
-      if (code !== 0)
-        fatal = new AgentError("storage-failed", { message: "The agent stopped: its log can no longer be written" });
+    onEnd: (code, failure = "its log can no longer be written") => {
+      if (code !== 0) fatal = new AgentError("storage-failed", { message: `The agent stopped: ${failure}` });
       void agent.stop();
     },
   });

@@ -92,8 +92,11 @@ async function run(options: RunAgentOptions): Promise<number> {
   const prepared = config.plugins.length === 0 ? undefined : await loadPlugins(options, config);
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
   host.stdout("==> Starting Consul agent...\n");
+  let failure: string | undefined;
   const exit = async (code: number): Promise<number> => {
-    log.log("info", "Exit code", { code });
+    // Operators read the end of the log first, and the shutdown has logged much since the failure.
+    if (failure === undefined) log.log("info", "Exit code", { code });
+    else log.log("error", "Exit code", { code, error: failure });
     await files.flushed();
     return code;
   };
@@ -104,8 +107,12 @@ async function run(options: RunAgentOptions): Promise<number> {
   const states = new SystemdNotifier(host, log);
   states.feedWatchdog(runtime.clock);
   const signals = followSignals(runtime, states, () => running);
+  const onEnd: Start["onEnd"] = (code, reason) => {
+    failure ??= reason;
+    signals.end(code);
+  };
   try {
-    running = await start(options, { prepared, sources, config, createServer, files, states, onEnd: signals.end });
+    running = await start(options, { prepared, sources, config, createServer, files, states, onEnd });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
@@ -174,7 +181,7 @@ interface Start {
   readonly createServer: AgentDependencies["createServer"];
   readonly files: LogFiles;
   readonly states: SystemdNotifier;
-  readonly onEnd: (code: number) => void;
+  readonly onEnd: (code: number, failure?: string) => void;
 }
 
 async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promise<Agent> {

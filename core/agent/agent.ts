@@ -95,9 +95,9 @@ export interface AgentDependencies {
   readonly setLogLevel?: (level: LogLevel) => void;
   /**
    * Called when the agent cannot go on, because its disk failed, and when it was told to leave. The
-   * owner then stops the agent and exits with this code.
+   * owner then stops the agent and exits with this code. `failure` is the error that stopped Raft.
    */
-  readonly onEnd?: (code: number) => void;
+  readonly onEnd?: (code: number, failure?: string) => void;
   /**
    * Called when the agent has joined the others that the configuration names, or when it runs if
    * there are none. May be called again.
@@ -532,7 +532,7 @@ export class Agent implements AgentApi {
         this.#reboot.retryNow();
         this.#antiEntropy.syncFull();
       },
-      onEnd: (code) => onEnd?.(code),
+      onEnd: (code, failure) => onEnd?.(code, failure),
     };
     if (config.server) {
       assert(createServer !== undefined, "a server is given createServer");

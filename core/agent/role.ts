@@ -101,9 +101,9 @@ export interface RoleOptions {
   readonly onFullSyncNeeded: () => void;
   /**
    * Called when the agent cannot go on. The agent must stop, and the process must exit with this
-   * code.
+   * code. `failure` says why.
    */
-  readonly onEnd: (code: number) => void;
+  readonly onEnd: (code: number, failure?: string) => void;
 }
 
 type Operations = Pick<Role, "autopilot" | "snapshots" | "keyring">;

@@ -19,6 +19,7 @@ import type {
 } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
+import { requireValidCommand } from "../catalog/model/validate-command.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
@@ -92,6 +93,8 @@ export class AgentStore implements StoreApi {
 
   write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     try {
+      // The ACL layer and the RPC encoders read the command before it reaches a log.
+      requireValidCommand(command);
       this.#take();
       const sent = this.#withToken(options);
       const admitted = command.kind === "sessionCreate" ? this.#reboot?.admit(command.session, options.datacenter) : undefined;

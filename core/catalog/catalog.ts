@@ -121,6 +121,7 @@ export class Catalog {
   #offset = 0;
   #restoring: PendingRestore | undefined;
   #snapshots = 0;
+  #isInconsistent = false;
 
   /** Index of the last command applied, as clients see it. It is at least the log's. */
   get lastIndex(): LogIndex {
@@ -295,6 +296,11 @@ export class Catalog {
     }
   }
 
+  /** Call this if `apply` throws. It may have left partial effects, which no snapshot may keep. */
+  markInconsistent(): void {
+    this.#isInconsistent = true;
+  }
+
   /**
    * Frees some of the memory of deleted keys; true when more is left to do. Each command does a
    * part, so this matters only when no command follows. It changes nothing that anybody can see.
@@ -441,9 +447,11 @@ export class Catalog {
   /**
    * The whole state at this moment, taken in O(1). Queries and commands continue meanwhile. The
    * snapshot must be read to its end or released. An operator's snapshot leaves out a restore that
-   * is under way. Throws `rate-limited`.
+   * is under way. Throws `rate-limited`, and `closed` after {@link markInconsistent}.
    */
   snapshot(reader: "server" | "operator" = "server"): CatalogSnapshot {
+    if (this.#isInconsistent)
+      throw new AgentError("closed", { message: "Cannot take a snapshot: this server has failed to apply a log entry" });
     if (this.#snapshots >= snapshotsMax) {
       throw new AgentError("rate-limited", {
         message: `Cannot take a snapshot: ${snapshotsMax} snapshots are being read already`,

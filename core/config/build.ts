@@ -264,14 +264,16 @@ function raft(values: Values, devMode: boolean) {
     raftMultiplier,
     raftSnapshotThreshold: values.number("raft_snapshot_threshold") || raftSnapshotThresholdDefault,
     raftSnapshotInterval: values.millis("raft_snapshot_interval") || raftSnapshotIntervalDefault,
+    raftSkipEntries: values.list("raft_skip_entries"),
     raftTrailingLogs: values.number("raft_trailing_logs") || raftTrailingLogsDefault,
     retention: buildHistoryRetention(values, devMode),
     acl: buildAclConfig(values),
     autopilot: {
       cleanupDeadServers: values.flag("autopilot.cleanup_dead_servers"),
       lastContactThreshold: values.millis("autopilot.last_contact_threshold"),
-      maxTrailingLogs: values.number("autopilot.max_trailing_logs"),
-      minQuorum: values.number("autopilot.min_quorum"),
+      // The first leader must be able to write these two, and a larger number is not exact.
+      maxTrailingLogs: Math.min(values.number("autopilot.max_trailing_logs"), Number.MAX_SAFE_INTEGER),
+      minQuorum: Math.min(values.number("autopilot.min_quorum"), Number.MAX_SAFE_INTEGER),
       serverStabilizationTime: values.millis("autopilot.server_stabilization_time"),
       redundancyZoneTag: values.text("autopilot.redundancy_zone_tag"),
       disableUpgradeMigration: values.flag("autopilot.disable_upgrade_migration"),

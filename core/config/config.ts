@@ -134,6 +134,8 @@ export interface AgentConfig {
   readonly raftSnapshotThreshold: number;
   readonly raftSnapshotInterval: Millis;
   readonly raftTrailingLogs: number;
+  /** The IDs of committed log entries that this server does not apply, such as "412-9f3a61c0". */
+  readonly raftSkipEntries: readonly string[];
   readonly rpcHoldTimeout: Millis;
   readonly leaveDrainTime: Millis;
   readonly leaveOnTerminate: boolean;

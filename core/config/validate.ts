@@ -54,6 +54,11 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     "'restore' needs a server that votes. Give it to the servers of the new cluster",
   );
   refuseUnless(config.restore !== "" || !config.restorePartial, "'restore_partial' needs 'restore', which names the snapshot");
+  for (const id of config.raftSkipEntries)
+    refuseUnless(
+      /^[1-9]\d*-[\da-f]{8}$/.test(id),
+      `raft_skip_entries cannot have ${JSON.stringify(id)}. Copy the entry's ID from the server's last log line, such as "412-9f3a61c0"`,
+    );
   checkAutopilot(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);

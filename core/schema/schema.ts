@@ -42,6 +42,8 @@ export interface FieldOptions {
   readonly finish?: (value: never) => unknown;
   /** Checks the value that a record keeps, instead of the check for its kind. */
   readonly test?: (value: unknown) => boolean;
+  /** The values that `test` accepts, for error messages: "an object". */
+  readonly expected?: string;
   /** JSON shows a duration as a number, or a string in Base64. */
   readonly shownAs?: "nanoseconds" | "base64";
   /** The only strings that a write may have. */
@@ -88,6 +90,7 @@ export const unfilterable = (shape: Shape): Shape => ({ ...shape, isUnfiltered: 
 export const required = (shape: Shape): Shape => ({ ...shape, demand: "required" });
 export const enterprise = (shape: Shape): Shape => ({ ...shape, demand: "enterprise" });
 export const unsigned = (shape: Shape, max = 2 ** 32): Shape => ({ ...shape, max });
+export const tested = (expected: string, test: (value: unknown) => boolean): Shape => ({ ...anything, test, expected });
 /** `choices` are separated by spaces. */
 export const choice = (choices: string): Shape => ({ ...text, choices: choices.split(/\s+/) });
 export const oneOf = (alternatives: Fields, others: Fields = {}): StructShape => ({

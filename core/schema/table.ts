@@ -13,6 +13,8 @@ export type AnyRecord = Readonly<Record<string, unknown>>;
 type Column = readonly [name: string | undefined, shape: Shape];
 /** Requires the optional properties too, so that a forgotten one does not compile. */
 export type Columns<Row> = { readonly [Key in keyof Row]-?: Column };
+/** Like {@link Columns}, for a record that needs no names from Consul. */
+export type Shapes<Row> = { readonly [Key in keyof Row]-?: Shape };
 
 /** A property that Consul calls `name`. */
 export const field = (name: string, shape: Shape): Column => [name, { ...shape, isAlwaysShown: true }];
@@ -71,6 +73,12 @@ export function mapFields<Result>(
 export function fieldGetter({ get, key }: Shape, name: string): (row: AnyRecord) => unknown {
   const property = key ?? name;
   return (get as ((row: AnyRecord) => unknown) | undefined) ?? ((row) => row[property]);
+}
+
+/** The shape of each property of a table's record. */
+export function propertyShapes<Row>({ properties }: RecordShape<Row>): Shapes<Row> {
+  assert(properties !== undefined, "the shape is a table");
+  return properties as Shapes<Row>;
 }
 
 /** The properties of a table whose shapes pass `test`. */

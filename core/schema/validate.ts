@@ -50,7 +50,7 @@ export function isValid(shape: Shape, value: unknown): boolean {
     case "uint":
     case "uint32":
       return Number.isSafeInteger(value) && (value as number) >= 0;
-    // A plugin can write any number, and that must not make all later snapshots invalid.
+    // Earlier releases let a plugin write any number, and their snapshots must stay valid.
     case "int":
     case "millis":
     case "float32":

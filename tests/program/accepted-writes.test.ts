@@ -282,7 +282,7 @@ describe("accepted writes with extreme values", () => {
     await using agent = await createAgent({ listen: "none" });
     for (const flags of [-1, 0.5, 2 ** 60]) {
       const op = { op: "set", key: "a", value: Uint8Array.of(1), flags } as const;
-      await assert.rejects(agent.store.write({ kind: "kv", op, now: 0 }), /The flags of "a" must be a whole number/);
+      await assert.rejects(agent.store.write({ kind: "kv", op, now: 0 }), /command\.op\.flags must be an integer from 0/);
     }
   });
 });

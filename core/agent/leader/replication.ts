@@ -8,7 +8,7 @@
  */
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
-import type { Command } from "../../catalog/model/commands.ts";
+import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../catalog/model/queries.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
@@ -17,7 +17,7 @@ import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { Turns } from "../../time/turns.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { messageOf } from "../../types/errors.ts";
+import { hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
@@ -153,8 +153,13 @@ export async function writeReplicatedRecords<Item>(
     if (turns.over) await turns.next();
     if (cancel.aborted) throw cancelledError();
     const commands = items.slice(at, at + concurrentWritesMax).flatMap((item) => commandOf(item) ?? []);
-    for (const result of await Promise.all(commands.map((command) => raft.write(command))))
+    for (const result of await Promise.all(commands.map((command) => raft.write(command).catch(rejectedIfMalformed))))
       if (result.kind === "rejected") lastError = `Failed to replicate a record: ${result.message}`;
   }
   return lastError;
+}
+
+function rejectedIfMalformed(error: unknown): CommandResult {
+  if (!hasErrorCode(error, "bad-request")) throw error;
+  return { kind: "rejected", message: messageOf(error) };
 }

@@ -28,6 +28,7 @@ import type { Command } from "../../catalog/model/commands.ts";
 import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../catalog/model/record-tables.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
+import { toWellFormed } from "../../go/text.ts";
 import { runInMicrotask } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
@@ -549,7 +550,10 @@ export class AntiEntropy {
       nodeMeta: meta,
       skipNodeUpdate: this.#nodeInSync,
       service,
-      checks: checks.map(({ check: { serviceName: _name, serviceTags: _tags, ...fields } }) => fields),
+      checks: checks.map(({ check: { serviceName: _name, serviceTags: _tags, ...fields } }) => {
+        // An output that was cut within a character must not keep the status out of the catalog.
+        return { ...fields, output: toWellFormed(fields.output) };
+      }),
       now: this.#options.clock.wall(),
     };
     const denial = await this.#write(command, token);

@@ -130,7 +130,13 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
     evict: (isPinned) => catalog.sharedRows.lists.evict(isPinned),
   });
   const storeMetrics = new RequestAndApplyMetrics(metrics, cacheBudget);
-  const state = new StateMachine({ catalog, clock, metrics: storeMetrics });
+  const state = new StateMachine({
+    catalog,
+    clock,
+    metrics: storeMetrics,
+    skippedEntries: config.raftSkipEntries,
+    onSkipped: (id) => logger.log("warn", "skipped a Raft log entry that raft_skip_entries lists", { id }),
+  });
   // The budget limits the Raft log, and leaves that log out of its figures.
   const apart = { logBytes: () => raft.logBytes, connectionBytes: () => runtime.streams?.budget?.().bytes ?? 0 };
   const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, ...apart });

@@ -376,6 +376,6 @@ class Server implements Role {
   #onFatal(error: unknown): void {
     const { logger, onEnd } = this.#options;
     logger.log("error", "Raft has failed; shutting down", { error: messageOf(error) });
-    onEnd(1);
+    onEnd(1, messageOf(error));
   }
 }

@@ -240,13 +240,14 @@ export class ServerStore implements StoreApi {
   }
 
   async write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {
+    // This comes first, so that a malformed command is not sent to another datacenter either.
+    const data = encodeCommand(command);
     const options = routeGlobalWrite(command, given, this.#options.currentConfig());
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.write(command, options);
     if (command.kind !== "barrier" && !restoreKinds.has(command.kind)) requireWritable(this.#options.currentConfig());
     if (command.kind === "restoreBegin" && this.#restoreRejectReason !== undefined)
       throw new AgentError("permission-denied", { message: this.#restoreRejectReason });
-    const data = encodeCommand(command);
     if (this.#options.raft.isLeader()) {
       try {
         return (await this.#propose(command, data)) as CommandResult;
@@ -316,9 +317,11 @@ export class ServerStore implements StoreApi {
    */
   #proposeStamped(data: Bytes): Promise<unknown> {
     const command = tryDecodeZeroCopy(data)?.value as Command | null | undefined;
-    // Every server must be able to read the log.
     if (typeof command?.kind !== "string") throw badRequest("malformed command from another server");
-    return this.#propose(command, "now" in command ? encodeCommand(Object.assign(command, { now: this.now() })) : data);
+
+    if ("now" in command) Object.assign(command, { now: this.now() });
+    // The sender's bytes are never proposed, because an earlier release has not validated them.
+    return this.#propose(command, encodeCommand(command));
   }
 
   /** `data` is the encoded command. */
@@ -327,7 +330,7 @@ export class ServerStore implements StoreApi {
     if (isNew() && !restoreKinds.has(command.kind)) throw noLeader();
     const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
-    const result = await raft.write(admitted, admitted === command ? data : encodeCommand(admitted));
+    const result = await raft.writeEncoded(admitted, admitted === command ? data : encodeCommand(admitted));
     metrics.onRequest(command.kind, begun, clock.monotonic());
     return result;
   }

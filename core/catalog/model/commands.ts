@@ -40,7 +40,8 @@ export const commandDepthMax = 64;
  */
 export type Command = BareCommand & { readonly preconditions?: Preconditions };
 
-type BareCommand =
+/** validate-command.ts has a rule for each field. */
+export type BareCommand =
   | RegisterCommand
   | DeregisterCommand
   /** The ACL layer sets `author`, here and in a transaction (see {@link KvRecord}). */

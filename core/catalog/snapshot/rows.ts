@@ -9,34 +9,27 @@
  */
 
 import { validateCaConfiguration } from "../../connect/ca-settings.ts";
-import { decodeStruct, isInStoredForm } from "../../connect/entry-decode.ts";
 import { hasStoredEntryShape } from "../../connect/entry-rules.ts";
-import { l7IntentionShape } from "../../connect/entry-schema.ts";
 import { goQuote } from "../../go/text.ts";
-import {
-  anything,
-  choice,
-  flag,
-  list,
-  map,
-  pointer,
-  type Shape,
-  type StructShape,
-  struct,
-  text,
-  time,
-  uint,
-} from "../../schema/schema.ts";
+import { flag, millis, pointer, type Shape, type StructShape, struct, tested, text, time, uint } from "../../schema/schema.ts";
 import { invalidProperty, isRecord, isValid } from "../../schema/validate.ts";
-import { isUint64, type LogIndex } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import type { LogIndex } from "../../types/ids.ts";
 import { validateAclConstraints } from "../apply/acl.ts";
 import { findIntention } from "../apply/intentions.ts";
 import { validateQueryConstraints } from "../apply/prepared-queries.ts";
 import type { TaggedAclRecord } from "../model/acl-records.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import type { IntentionRecord, PreparedQuery } from "../model/connect-records.ts";
-import { serviceQueryFromJson } from "../model/prepared-query-fields.ts";
+import {
+  aclShapes,
+  autopilotShapes,
+  caShapes,
+  coordinateShapes,
+  indexShapes,
+  intentionShapes,
+  preparedQueryShapes,
+  uint64,
+} from "../model/record-shapes.ts";
 import { checkRecordShape, nodeRecordShape, serviceRecordShape, sessionRecordShape } from "../model/record-tables.ts";
 import type { CheckRecord } from "../model/records.ts";
 import { idKey } from "../model/uuid.ts";
@@ -45,133 +38,35 @@ import type { Tables } from "../tables/tables.ts";
 
 type Fields = StructShape["fields"];
 
-const tested = (test: (value: unknown) => boolean): Shape => ({ ...anything, test });
-const number = tested((value) => typeof value === "number");
-const bytes = tested((value) => value instanceof Uint8Array);
-const uint64 = tested(isUint64);
-const object = tested(isRecord);
-const texts = list(text);
-const textMap = pointer(map(text));
-
-const coordinate: Fields = {
-  node: text,
-  segment: text,
-  coordinate: struct({ vec: list(number), error: number, adjustment: number, height: number }),
-};
-
-const autopilot: Fields = {
-  cleanupDeadServers: flag,
-  lastContactThreshold: number,
-  maxTrailingLogs: uint64,
-  minQuorum: uint64,
-  serverStabilizationTime: number,
-  redundancyZoneTag: text,
-  disableUpgradeMigration: flag,
-  upgradeVersionTag: text,
-};
-
-const indexed: Fields = { createIndex: uint, modifyIndex: uint };
-
-const described: Fields = { id: text, description: text, ...indexed };
-const links = list(struct({ id: text, name: text }));
-const ruleSources: Fields = {
-  policies: links,
-  serviceIdentities: list(struct({ service: text, datacenters: texts })),
-  nodeIdentities: list(struct({ node: text, datacenter: text })),
-  templatedPolicies: list(struct({ template: text, name: text, datacenters: texts })),
-};
-
-const preparedQuery: Fields = {
-  id: text,
-  name: text,
-  session: text,
-  token: text,
-  template: struct({ type: text, regexp: text, removesEmptyTags: flag }),
-  service: tested((value) => deepEqual(serviceQueryFromJson(value), value)),
-  dnsTtl: text,
-};
-
-const intentionEnd = struct({ namespace: text, name: text, remote: textMap });
-const requestRules = (rules: object) => isInStoredForm(rules, (json) => decodeStruct(l7IntentionShape, json, "agent"));
-const intention: Fields = {
-  source: intentionEnd,
-  destination: intentionEnd,
-  action: choice("allow deny"),
-  permissions: tested((Permissions) => deepEqual(Permissions, []) || requestRules({ Permissions })),
-  jwt: tested((JWT) => JWT === undefined || requestRules({ JWT })),
-  position: pointer(uint),
-  defaultAddress: text,
-  defaultPort: tested(Number.isSafeInteger),
-  hash: text,
-  meta: map(text),
-  created: time,
-  updated: time,
-};
-
-/** A certificate may begin before 1970. */
-const date = tested((value) => typeof value === "number" && isValid(time, Math.abs(value)));
-const caRoot = struct({
-  id: text,
-  keyId: text,
-  clusterId: text,
-  cert: text,
-  ...indexed,
-  name: text,
-  intermediates: texts,
-  serial: tested((value) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && isUint64(BigInt(value))),
-  notBefore: date,
-  notAfter: date,
-  keyKind: struct({ type: text, bits: uint }),
-});
-const ca: Fields = {
-  ...indexed,
-  key: text,
-  root: caRoot,
-  intermediate: text,
-  retired: list(struct({ root: caRoot, trustedUntil: date })),
-  configuration: struct({ provider: text, config: object, state: textMap, isForced: flag, ...indexed }),
-};
-
 /** For each table whose rows are objects, the type of each field. */
 const objects: Readonly<Record<string, Fields | undefined>> = {
   nodes: nodeRecordShape.properties,
   services: serviceRecordShape.properties,
   checks: checkRecordShape.properties,
   sessions: sessionRecordShape.properties,
-  coordinates: coordinate,
+  coordinates: coordinateShapes,
   historyRules: { prefix: text, isEnabled: flag },
-  autopilot: { ...autopilot, ...indexed },
-  ca,
-  preparedQueries: { ...preparedQuery, ...indexed },
-  configEntries: { entry: tested(hasStoredEntryShape), ...indexed },
-  intentions: { ...described, ...intention },
-  policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
-  roles: { ...described, ...ruleSources, hash: text, name: text },
-  authMethods: { ...described, type: text, displayName: text, tokenTtlMax: number, tokenLocality: text, config: object },
-  bindingRules: { ...described, authMethod: text, selector: text, bindType: text, bindName: text, bindVariable: text },
-  tokens: {
-    ...described,
-    ...ruleSources,
-    hash: text,
-    secret: text,
-    secretHash: text,
-    roles: links,
-    isLocal: flag,
-    authMethod: text,
-    created: time,
-    expires: pointer(time),
-    legacy: pointer(struct({ type: text, rules: text })),
-  },
+  autopilot: { ...autopilotShapes, ...indexShapes },
+  ca: { ...caShapes, ...indexShapes },
+  preparedQueries: { ...preparedQueryShapes, ...indexShapes },
+  configEntries: { entry: tested("a config entry", hasStoredEntryShape), ...indexShapes },
+  intentions: { ...intentionShapes, ...indexShapes },
+  policies: { ...aclShapes.policies, ...indexShapes },
+  roles: { ...aclShapes.roles, ...indexShapes },
+  authMethods: { ...aclShapes.authMethods, ...indexShapes },
+  bindingRules: { ...aclShapes.bindingRules, ...indexShapes },
+  tokens: { ...aclShapes.tokens, ...indexShapes },
 };
 
-const author = tested((value) => value === true || typeof value === "string");
+const bytes = tested("a Uint8Array", (value) => value instanceof Uint8Array);
+const author = tested("a string or true", (value) => value === true || typeof value === "string");
 const key: Fields = {
   key: text,
   value: bytes,
   flags: uint64,
   lockIndex: uint,
   session: pointer(text),
-  ...indexed,
+  ...indexShapes,
   time: pointer(time),
   author: pointer(author),
 };
@@ -179,7 +74,7 @@ const key: Fields = {
 /** For each table whose rows are lists, the type of each item, in their order. */
 const lists: Readonly<Record<string, readonly (readonly [name: string, shape: Shape])[]>> = {
   indexes: Object.entries({ topic: text, index: uint }),
-  lockDelays: Object.entries({ key: text, index: uint, duration: number }),
+  lockDelays: Object.entries({ key: text, index: uint, duration: millis }),
   tombstones: Object.entries({ key: text, index: uint }),
   kv: Object.entries(key),
   history: Object.entries(key),

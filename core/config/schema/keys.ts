@@ -262,6 +262,7 @@ const rows = [
   ["primary_gateways_interval", "duration", "30s", "no", "idle"],
   ["protocol", "int", 2, "no", "built", "protocol"],
   ["raft_protocol", "int", 0, "no", "unsupported", "raft-protocol"],
+  ["raft_skip_entries", "strings", [], "no", "built"],
   ["raft_snapshot_threshold", "int", 0, "no", "built"],
   ["raft_snapshot_interval", "duration", "0s", "no", "built"],
   ["raft_trailing_logs", "int", 0, "no", "built"],

@@ -51,6 +51,9 @@ Servers:
     server also delays a snapshot at random by up to this time. 0 means 30 seconds.
   raft_trailing_logs: The number of log entries that a server keeps after a snapshot, so that a slow
     follower can catch up without one. 0 means 10,240.
+  raft_skip_entries: The IDs of committed log entries that a server does not apply. Set it only to
+    [recover from an entry that stops the servers](../guides/recovery.md#a-log-entry-cannot-be-applied),
+    and give all servers of the datacenter the same list.
   session_ttl_min: The shortest TTL that a session may have. 0 means 10 seconds.
 
 Autopilot:

@@ -62,6 +62,7 @@ const samples: Readonly<Record<string, string>> = {
   "telemetry.statsite_address": '"10.0.0.9:8125"',
   syslog_facility: '"user"',
   watches: '[{ type = "nodes" args = ["x"] }]',
+  raft_skip_entries: '["412-9f3a61c0"]',
   reported_version: '"1.20.0"',
   restore: '"x" server = true',
   restore_partial: 'true restore = "x" server = true',

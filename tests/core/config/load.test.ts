@@ -95,6 +95,15 @@ describe("defaults", () => {
     assert.deepEqual([config.server, config.leaveOnTerminate, config.skipLeaveOnInterrupt], [false, true, false]);
   });
 
+  it("loadConfig caps autopilot's counts at the largest integer that a leader can write", async () => {
+    const { autopilot } = await loadConfig(hcl("autopilot { max_trailing_logs = 1e18 min_quorum = 1e18 }"), configHost());
+    assert.deepEqual([autopilot.maxTrailingLogs, autopilot.minQuorum], [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]);
+  });
+
+  it("loadConfig refuses an index without its checksum in raft_skip_entries", async () => {
+    await assert.rejects(loadConfig(hcl('raft_skip_entries=["412"]'), configHost()), /cannot have "412". Copy the entry's ID/);
+  });
+
   it("loadConfig uses the default for a zero raft_trailing_logs, raft_snapshot_interval or session_ttl_min", async () => {
     const config = await loadConfig(hcl('raft_trailing_logs=0 raft_snapshot_interval="0s" session_ttl_min="0s"'), configHost());
     assert.deepEqual([config.raftTrailingLogs, config.raftSnapshotInterval, config.sessionTtlMin], [10240, 30_000, 10_000]);
@@ -660,6 +669,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   raftSnapshotThreshold: 16384,
   raftSnapshotInterval: 30_000,
   raftTrailingLogs: 10240,
+  raftSkipEntries: [],
   rpcHoldTimeout: 7000,
   leaveDrainTime: 5000,
   leaveOnTerminate: false,

@@ -9,9 +9,9 @@
  * Raft also saves and replaces the whole state through this object.
  */
 import type { Catalog } from "../../../catalog/catalog.ts";
-import { type Command, type CommandResult, commandDepthMax, type KvOp, type TxnOp } from "../../../catalog/model/commands.ts";
+import { type Command, type CommandResult, commandDepthMax } from "../../../catalog/model/commands.ts";
+import { requireValidCommand } from "../../../catalog/model/validate-command.ts";
 import { decodeZeroCopy, encodeToScratch } from "../../../codec/cbor.ts";
-import { goQuote } from "../../../go/text.ts";
 import { type Clock, runSoon } from "../../../ports/clock.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
 import { entryCommand } from "../../../raft/messages.ts";
@@ -19,27 +19,18 @@ import { Assembler } from "../../../raft/pieces.ts";
 import type { SnapshottableFsm } from "../../../raft/snapshot-transfer.ts";
 import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
-import { badRequest } from "../../../types/errors.ts";
-import { isUint64, type LogIndex } from "../../../types/ids.ts";
+import type { LogIndex } from "../../../types/ids.ts";
+import { entryIdOf, failedEntryError } from "./failed-entry.ts";
 import type { RequestAndApplyMetrics } from "./store-metrics.ts";
 
 /** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
 const bytesBetween = 256 * 1024;
 
-/** Encodes a command for the log. Throws `bad-request`. */
+/** Validates and encodes a command. Every proposal is made of such bytes. Throws `bad-request`. */
 export function encodeCommand(command: Command): Bytes {
-  if (command.kind === "kv") checkKvOp(command.op);
-  else if (command.kind === "txn") for (const op of command.ops) if (op.on === "kv") checkKvOp(op);
+  requireValidCommand(command);
   // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
   return encodeToScratch(command, commandDepthMax).slice();
-}
-
-/** Plugins and embedding programs write commands themselves, and the type allows -1 and 0.5. */
-function checkKvOp(op: KvOp | Extract<TxnOp, { on: "kv" }>): void {
-  if (typeof ("prefix" in op ? op.prefix : op.key) !== "string" || ("value" in op && !ArrayBuffer.isView(op.value)))
-    throw badRequest("A key must be a string, and its value a Uint8Array");
-  if ("flags" in op && !isUint64(op.flags))
-    throw badRequest(`The flags of ${goQuote(op.key)} must be a whole number from 0 to 2^64-1`);
 }
 
 /**
@@ -53,6 +44,9 @@ export interface StateMachineOptions {
   readonly catalog: Catalog;
   readonly clock: Clock;
   readonly metrics: Pick<RequestAndApplyMetrics, "onApplied">;
+  /** The IDs of the entries that an operator has decided to skip (failed-entry.ts). */
+  readonly skippedEntries?: readonly string[];
+  readonly onSkipped?: (id: string) => void;
 }
 
 export type AppliedListener = (command: Command, result: CommandResult) => void;
@@ -61,6 +55,8 @@ export class StateMachine implements SnapshottableFsm {
   readonly catalog: Catalog;
   readonly #clock: Clock;
   readonly #metrics: Pick<RequestAndApplyMetrics, "onApplied">;
+  readonly #skippedEntries: readonly string[];
+  readonly #onSkipped: StateMachineOptions["onSkipped"];
   readonly #assembler = new Assembler();
   readonly #listeners: AppliedListener[] = [];
   #sweeping = false;
@@ -68,10 +64,12 @@ export class StateMachine implements SnapshottableFsm {
   /** By how much the last snapshot was larger than the catalog's estimate of it. */
   #estimateError = 0;
 
-  constructor({ catalog, clock, metrics }: StateMachineOptions) {
+  constructor({ catalog, clock, metrics, skippedEntries = [], onSkipped }: StateMachineOptions) {
     this.catalog = catalog;
     this.#clock = clock;
     this.#metrics = metrics;
+    this.#skippedEntries = skippedEntries;
+    this.#onSkipped = onSkipped;
   }
 
   /** Calls `listener` after each command, in the order of the log. */
@@ -81,14 +79,18 @@ export class StateMachine implements SnapshottableFsm {
 
   /**
    * One result per entry; undefined for entries that hold no whole command. Nobody waits for the
-   * results of entries below `awaitedFrom`.
+   * results of entries below `awaitedFrom`. Throws if an entry cannot be applied.
    */
   apply(committed: readonly LogEntry[], awaitedFrom: LogIndex): readonly unknown[] {
     let begun = this.#clock.monotonic();
     const results = this.#assembler.assemble(committed).map((entry) => {
       if (entry.type !== entryCommand) return undefined;
-      const command = decodeCommand(entry.data);
-      const result = this.catalog.apply(entry.index, command, entry.index >= awaitedFrom);
+      if (this.#isSkipped(entry)) {
+        this.#onSkipped?.(entryIdOf(entry));
+        return undefined;
+      }
+
+      const { command, result } = this.#applyEntry(entry, entry.index >= awaitedFrom);
       for (const listener of this.#listeners) listener(command, result);
       const now = this.#clock.monotonic();
       this.#metrics.onApplied(command, begun, now);
@@ -98,6 +100,22 @@ export class StateMachine implements SnapshottableFsm {
     if (!this.#waking) this.#wake();
     this.#sweep();
     return results;
+  }
+
+  #isSkipped(entry: LogEntry): boolean {
+    // The index is compared first, because the checksum reads the whole entry.
+    for (const id of this.#skippedEntries) if (Number.parseInt(id, 10) === entry.index && id === entryIdOf(entry)) return true;
+    return false;
+  }
+
+  #applyEntry(entry: LogEntry, isAwaited: boolean): { readonly command: Command; readonly result: CommandResult } {
+    try {
+      const command = decodeCommand(entry.data);
+      return { command, result: this.catalog.apply(entry.index, command, isAwaited) };
+    } catch (cause) {
+      this.catalog.markInconsistent();
+      throw failedEntryError(entry, cause);
+    }
   }
 
   /** Wakes the blocking queries whose data changed. Yields to the event loop if they are many. */

@@ -228,7 +228,7 @@ export class RaftNode {
    * here. Rejects with `no-leader` if this server does not lead, and with `too-large`, `timeout` or
    * `closed`.
    */
-  propose(command: Bytes): Promise<{ readonly index: LogIndex; readonly result: unknown }> {
+  #propose(command: Bytes): Promise<{ readonly index: LogIndex; readonly result: unknown }> {
     const driver = this.#running();
     if (command.length <= unsplitBytesMax) return driver.propose(command, entryCommand);
     if (command.length > commandBytesMax)
@@ -240,10 +240,19 @@ export class RaftNode {
   }
 
   /**
-   * Writes a command. Rejects like {@link propose}. Refuses a command that would return too much,
-   * and writes smaller ones before a command with a large effect. `data` is the encoded command.
+   * Writes a command. Rejects like `#propose`, and with `bad-request` if it is malformed. Refuses a
+   * command that would return too much, and writes smaller ones before one with a large effect.
    */
-  async write(command: Command, data: Bytes = encodeCommand(command)): Promise<CommandResult> {
+  write(command: Command): Promise<CommandResult> {
+    try {
+      return this.writeEncoded(command, encodeCommand(command));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Like {@link write}, for the store, which already has `data` from {@link encodeCommand}. */
+  async writeEncoded(command: Command, data: Bytes): Promise<CommandResult> {
     const { catalog } = this.#options.state;
     const rejectReason = catalog.checkCommandLimits(command) ?? versionRejectReason(command, this.servers(), this.#options.peers);
     if (rejectReason !== undefined) return rejectReason;
@@ -254,7 +263,7 @@ export class RaftNode {
     try {
       const first = catalog.splitCommand(command);
       if (first.length > 0) await this.#writeSplit(command, first);
-      return (await this.propose(data)).result as CommandResult;
+      return (await this.#propose(data)).result as CommandResult;
     } finally {
       this.#pendingBytes -= data.length + entryOverheadBytes;
       release?.();
@@ -275,7 +284,7 @@ export class RaftNode {
     const turns = new Turns(this.#options.runtime.clock);
     let parts = first;
     for (let round = 0; parts.length > 0 && round < splitRoundsMax; round++) {
-      await Promise.all(parts.map((part) => this.propose(encodeCommand(part))));
+      await Promise.all(parts.map((part) => this.#propose(encodeCommand(part))));
       // A log in memory never waits for a disk, so nobody else would have a turn.
       if (turns.over) await turns.next();
       parts = this.#options.state.catalog.splitCommand(command);

@@ -116,7 +116,7 @@ export class Fixture {
         ...leading,
         appliedIndex: 0,
         commitIndex: 0,
-        write: async (command: Command) => this.apply(...this.ahead.splice(0), command),
+        writeEncoded: async (command: Command) => this.apply(...this.ahead.splice(0), command),
       },
       sessions: { renew: () => true },
       datacenters: {

@@ -106,6 +106,11 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
 }
 
 describe("anti-entropy", () => {
+  it("anti-entropy repairs a check's output that was cut within a character", async () => {
+    const { catalog } = await running((state) => state.setCheck(check("disk", { output: "full \ud83d" }), ""));
+    assert.equal(catalog.checks.get("disk")?.output, "full \ufffd");
+  });
+
   it("anti-entropy registers the node at start even without services or checks", async () => {
     const { catalog } = await running();
     assert.deepEqual(catalog.told, ["register node"]);

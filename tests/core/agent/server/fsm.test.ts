@@ -1,6 +1,8 @@
+import { entryIdOf } from "../../../../core/agent/server/raft/failed-entry.ts";
 import { decodeCommand, encodeCommand, StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
+import { encode } from "../../../../core/codec/cbor.ts";
 import { entryCommand, entryPiece } from "../../../../core/raft/messages.ts";
 import { splitIntoPieces } from "../../../../core/raft/pieces.ts";
 import { concat, toHex } from "../../../../core/types/bytes.ts";
@@ -14,11 +16,11 @@ const put = (key: string, flags: number | bigint = 0): Command => ({
   now: 0,
 });
 
-function withKeys(keys: readonly string[]) {
+function withKeys(keys: readonly string[], skippedEntries: readonly string[] = []) {
   const clock = new VirtualClock();
   const catalog = new Catalog();
   for (const key of keys) catalog.apply(catalog.lastIndex + 1, put(key));
-  return { clock, catalog, state: new StateMachine({ catalog, clock, metrics: { onApplied: () => {} } }) };
+  return { clock, catalog, state: new StateMachine({ catalog, clock, skippedEntries, metrics: { onApplied: () => {} } }) };
 }
 
 describe("a command in the log", () => {
@@ -35,7 +37,10 @@ describe("a command in the log", () => {
 
   it("encodeCommand rejects KV flags that are no unsigned 64-bit integer", () => {
     for (const flags of [-1, 0.5, 2n ** 64n])
-      assert.throws(() => encodeCommand(put("a", flags)), { code: "bad-request", message: /flags of "a"/ });
+      assert.throws(() => encodeCommand(put("a", flags)), {
+        code: "bad-request",
+        message: /command\.op\.flags must be an integer/,
+      });
   });
 });
 
@@ -68,5 +73,37 @@ describe("StateMachine", () => {
     assert.equal(catalog.sweep(), true);
     await clock.advance(10);
     assert.equal(catalog.sweep(), false);
+  });
+});
+
+describe("an entry that cannot be applied", () => {
+  const entryAt = (index: number, data: Uint8Array) => ({ index, term: 1, type: entryCommand, data });
+  const bad = entryAt(2, encode({ kind: "kv", op: { op: "put", key: "secret" }, now: 0 }));
+  const before = entryAt(1, encodeCommand(put("a")));
+  const after = entryAt(3, encodeCommand(put("b")));
+  const keysOf = (catalog: Catalog) => catalog.evaluate({ kind: "kvKeys", prefix: "", separator: "" }).result;
+
+  it("StateMachine.apply names the index of a malformed or undecodable entry, but not its content", () => {
+    for (const entry of [bad, entryAt(2, Uint8Array.of(255))])
+      assert.throws(() => withKeys([]).state.apply([before, entry, after], 0), { message: /^(?!.*secret).*at index 2 \(ID 2-/ });
+  });
+
+  it("a catalog refuses all snapshots after an entry has failed", () => {
+    const { state, catalog } = withKeys([]);
+    assert.throws(() => state.apply([bad], 0));
+    assert.throws(() => state.capture(), { code: "closed" });
+    assert.throws(() => catalog.snapshot("operator"), { code: "closed" });
+  });
+
+  it("StateMachine.apply skips a listed entry, but none whose ID has another index or content", () => {
+    const mistyped = entryIdOf(bad).replace("2-", "1-");
+    const ofAnotherCluster = entryIdOf({ ...bad, index: 3 });
+    const { state, catalog } = withKeys([], [entryIdOf(bad), mistyped, ofAnotherCluster]);
+    state.apply([before, bad, after], 0);
+    assert.deepEqual(keysOf(catalog), ["a", "b"]);
+  });
+
+  it("the ID of an entry is stable, so that raft_skip_entries outlasts an upgrade", () => {
+    assert.equal(entryIdOf(bad), "2-20b03f97");
   });
 });

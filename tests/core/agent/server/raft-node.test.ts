@@ -1,4 +1,5 @@
 import { memoryStorage } from "../../../../adapters/shared/memory.ts";
+import { writeReplicatedRecords } from "../../../../core/agent/leader/replication.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
 import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
@@ -9,6 +10,7 @@ import { encodeConfiguration } from "../../../../core/raft/membership.ts";
 import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { commandBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { emptyBytes, equalBytes } from "../../../../core/types/bytes.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -130,9 +132,26 @@ describe("RaftNode", () => {
     await restarted.group.stop();
   });
 
-  it("RaftNode.propose rejects a command that is too large to be reassembled", async () => {
+  it("RaftNode.write refuses a malformed command without appending to the log", async () => {
     const { group } = await start({ bootstrap: true });
-    await assert.rejects(group.propose(new Uint8Array(commandBytesMax + 1)), { code: "too-large" });
+    const { lastIndex } = group;
+    await assert.rejects(group.write({ kind: "tombstonesReap", index: -1 }), { code: "bad-request", message: /command\.index/ });
+    assert.equal(group.lastIndex, lastIndex);
+    await group.stop();
+  });
+
+  it("replication reports a malformed record, and writes the others", async () => {
+    const { group, clock, catalog } = await start({ bootstrap: true });
+    const error = await writeReplicatedRecords({ raft: group, clock }, ["\ud800", "web"], putDefaults, new CancelSource());
+    assert.match(error ?? "", /Failed to replicate a record: Invalid write: command\.entry\.Name/);
+    assert.ok(catalog.evaluate({ kind: "configEntry", entryKind: "service-defaults", name: "web" }).result);
+    await group.stop();
+  });
+
+  it("RaftNode.write rejects a command that is too large to be reassembled", async () => {
+    const { group } = await start({ bootstrap: true });
+    const op = { op: "set", key: "a", value: new Uint8Array(commandBytesMax), flags: 0 } as const;
+    await assert.rejects(group.write({ kind: "kv", op, now: 0 }), { code: "too-large" });
     await group.stop();
   });
 

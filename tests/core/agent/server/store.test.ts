@@ -213,7 +213,7 @@ describe("a write that reaches the leader through another server", () => {
       metrics: new RequestAndApplyMetrics(noMetrics),
       raft: {
         isLeader: () => true,
-        write: async (_command: Command, data: Uint8Array) => {
+        writeEncoded: async (_command: Command, data: Uint8Array) => {
           proposed.push(decode(data));
           return { kind: "conditional", isApplied: true };
         },
@@ -235,6 +235,18 @@ describe("a write that reaches the leader through another server", () => {
       { kind: "tombstonesReap", index: 7 },
     ]);
     assert.equal((proposed[2] as { readonly now: number }).now, clock.wall());
+  });
+
+  it("the leader refuses a malformed command that a follower has forwarded, whole or in pieces", async () => {
+    const proposed: unknown[] = [];
+    const store = leaderWith(new VirtualClock(), proposed);
+    const command = encode({ kind: "aclDelete", table: "token", id: "a" });
+    const [piece = assert.fail()] = splitIntoPieces(command);
+    const refusal = { code: "bad-request", message: /command\.table must be one of/ };
+
+    await assert.rejects(store.serve({ kind: "write", command }, "follower"), refusal);
+    await assert.rejects(store.serve({ kind: "writePiece", id: 1, number: 0, piece }, "follower"), refusal);
+    assert.deepEqual(proposed, []);
   });
 
   it("the leader answers a forwarded check-and-set in the form that servers of 1.0.0-rc.1 read", async () => {

@@ -1,0 +1,138 @@
+/**
+ * The types of the records that record-tables.ts does not describe, without their indexes. Commands
+ * and the rows of snapshots are both checked against them, so that whatever can be written can also
+ * be restored.
+ */
+import type { CaConfiguration } from "../../connect/ca-settings.ts";
+import { decodeStruct, isInStoredForm } from "../../connect/entry-decode.ts";
+import { l7IntentionShape } from "../../connect/entry-schema.ts";
+import type { Intention, IntentionEnd } from "../../connect/intentions.ts";
+import { choice, flag, list, map, millis, pointer, type Shape, struct, tested, text, time, uint } from "../../schema/schema.ts";
+import type { Shapes } from "../../schema/table.ts";
+import { isRecord, isValid } from "../../schema/validate.ts";
+import type { Coordinate } from "../../types/coordinate.ts";
+import { isUint64 } from "../../types/ids.ts";
+import { deepEqual } from "../../types/same.ts";
+import type { AclTable, PolicyOrRoleLink, RuleSources, TokenRecord, UnindexedAclRecord } from "./acl-records.ts";
+import type { CaFields, CaRoot } from "./ca-records.ts";
+import type { PreparedQuery } from "./connect-records.ts";
+import { serviceQueryFromJson } from "./prepared-query-fields.ts";
+import type { CoordinateEntry } from "./queries.ts";
+import type { AutopilotSettings, Indexed } from "./records.ts";
+
+const structOf = <Value>(fields: Shapes<NonNullable<Value>>): Shape => struct(fields);
+const listOf = <List extends readonly unknown[]>(fields: Shapes<List[number]>): Shape => list(struct(fields));
+
+export const uint64 = tested("an integer from 0 to 2^64-1", isUint64);
+const float: Shape = { kind: "float32" };
+const object = tested("an object", isRecord);
+const texts = list(text);
+const textMap = pointer(map(text));
+
+export const indexShapes: Shapes<Indexed> = { createIndex: uint, modifyIndex: uint };
+
+export const coordinateShapes: Shapes<CoordinateEntry> = {
+  node: text,
+  segment: text,
+  coordinate: structOf<Coordinate>({ vec: list(float), error: float, adjustment: float, height: float }),
+};
+
+export const autopilotShapes: Shapes<AutopilotSettings> = {
+  cleanupDeadServers: flag,
+  lastContactThreshold: millis,
+  maxTrailingLogs: uint64,
+  minQuorum: uint64,
+  serverStabilizationTime: millis,
+  redundancyZoneTag: text,
+  disableUpgradeMigration: flag,
+  upgradeVersionTag: text,
+};
+
+const described = { id: text, description: text };
+const links = listOf<PolicyOrRoleLink[]>({ id: text, name: text });
+const ruleSources: Shapes<RuleSources> = {
+  policies: links,
+  serviceIdentities: listOf<RuleSources["serviceIdentities"]>({ service: text, datacenters: texts }),
+  nodeIdentities: listOf<RuleSources["nodeIdentities"]>({ node: text, datacenter: text }),
+  templatedPolicies: listOf<RuleSources["templatedPolicies"]>({ template: text, name: text, datacenters: texts }),
+};
+
+export const aclShapes: { readonly [Table in AclTable]: Shapes<UnindexedAclRecord<Table>> } = {
+  policies: { ...described, hash: text, name: text, rules: text, datacenters: texts },
+  roles: { ...described, ...ruleSources, hash: text, name: text },
+  authMethods: { ...described, type: text, displayName: text, tokenTtlMax: millis, tokenLocality: text, config: object },
+  bindingRules: { ...described, authMethod: text, selector: text, bindType: text, bindName: text, bindVariable: text },
+  tokens: {
+    ...described,
+    ...ruleSources,
+    hash: text,
+    secret: text,
+    secretHash: text,
+    roles: links,
+    isLocal: flag,
+    authMethod: text,
+    created: time,
+    expires: pointer(time),
+    legacy: pointer(structOf<TokenRecord["legacy"]>({ type: text, rules: text })),
+  },
+};
+
+export const preparedQueryShapes: Shapes<PreparedQuery> = {
+  id: text,
+  name: text,
+  session: text,
+  token: text,
+  template: structOf<PreparedQuery["template"]>({ type: text, regexp: text, removesEmptyTags: flag }),
+  service: tested("a service query with all its fields", (value) => deepEqual(serviceQueryFromJson(value), value)),
+  dnsTtl: text,
+};
+
+const intentionEnd = structOf<IntentionEnd>({ namespace: text, name: text, remote: textMap });
+const areRequestRules = (rules: object) => isInStoredForm(rules, (json) => decodeStruct(l7IntentionShape, json, "agent"));
+
+export const intentionShapes: Shapes<Intention> = {
+  ...described,
+  source: intentionEnd,
+  destination: intentionEnd,
+  action: choice("allow deny"),
+  permissions: tested("a list of permissions without empty fields", (Permissions) => {
+    return Array.isArray(Permissions) && (Permissions.length === 0 || areRequestRules({ Permissions }));
+  }),
+  jwt: pointer(tested("a JWT requirement without empty fields", (JWT) => areRequestRules({ JWT }))),
+  position: pointer(uint),
+  defaultAddress: text,
+  defaultPort: tested("an integer", Number.isSafeInteger),
+  hash: text,
+  meta: map(text),
+  created: time,
+  updated: time,
+};
+
+/** A certificate may begin before 1970. */
+const date = tested("a time in milliseconds", (value) => typeof value === "number" && isValid(time, Math.abs(value)));
+const isSerial = (value: unknown) => typeof value === "string" && /^(0|[1-9]\d{0,19})$/.test(value) && isUint64(BigInt(value));
+
+export const caRootShapes: Shapes<CaRoot> = {
+  id: text,
+  keyId: text,
+  clusterId: text,
+  cert: text,
+  name: text,
+  intermediates: texts,
+  serial: tested("a string with the decimal digits of a 64-bit number", isSerial),
+  notBefore: date,
+  notAfter: date,
+  keyKind: structOf<CaRoot["keyKind"]>({ type: text, bits: uint }),
+};
+const storedCaRoot = struct({ ...caRootShapes, ...indexShapes });
+
+export const caConfigurationShapes: Shapes<CaConfiguration> = { provider: text, config: object, state: textMap, isForced: flag };
+
+/** In the stored form, the root and the configuration have indexes of their own. */
+export const caShapes: Shapes<CaFields> = {
+  key: text,
+  root: storedCaRoot,
+  intermediate: text,
+  retired: listOf<CaFields["retired"]>({ root: storedCaRoot, trustedUntil: date }),
+  configuration: struct({ ...caConfigurationShapes, ...indexShapes }),
+};
