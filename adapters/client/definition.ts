@@ -1,5 +1,6 @@
 /** The options of a registration, and the service definition that the agent gets for them. */
 import {
+  abortSignal,
   boolean,
   callback,
   type Duration,
@@ -49,6 +50,8 @@ export interface RegistrationOptions {
   readonly checks?: readonly CheckOptions[];
   /** A duration, or "never". Default: "1m", to which agents also raise a shorter time. */
   readonly deregisterCriticalServiceAfter?: Duration;
+  /** Deregisters the instance when it is aborted. A failure of that goes to `onError`. */
+  readonly signal?: AbortSignal;
 }
 
 /** A check as in a file: `ttl`, or `interval` and one of `http`, `tcp`, `grpc` and `type`. */
@@ -120,6 +123,7 @@ export const registrationRules: Rules<RegistrationOptions> = {
   weights: optionsOf<NonNullable<RegistrationOptions["weights"]>>({ passing: integer(1), warning: integer() }),
   ttl: period,
   check: (value, name) => (typeof value === "function" ? callback : checkDefinition)(value, name),
+  signal: abortSignal,
   checks: listOf(checkDefinition),
   deregisterCriticalServiceAfter: (value, name) => (value === "never" || value === Infinity ? Infinity : period(value, name)),
 };
@@ -145,7 +149,7 @@ export interface Definition {
 
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
 export function parseRegistration(given: RegistrationOptions): Definition {
-  const options = parseOptions(registrationRules, given);
+  const { signal: _, ...options } = parseOptions(registrationRules, given);
   const { name, address, port, id = [name, address, port, processTag].filter(Boolean).join("-") } = options;
   parseArgument(nonEmpty, name, "options.name");
   const [check, checks] = splitChecks(options);

@@ -56,8 +56,8 @@ export interface Kv {
    * Runs several operations atomically: all of them take effect, or none does.
    *
    * @returns `ok: false` and the failed operations after a rollback, for example because of a stale
-   *   index or a missing permission.
-   * @throws {ConsulError} With the code `"refused"` if the transaction is too large for the agent.
+   *   index.
+   * @throws {ConsulError} With the code `"refused"` if the transaction is too large, or denied.
    * @example
    * const result = await consul.kv.transaction([
    *   { verb: "check-not-exists", key: "orders/7" },

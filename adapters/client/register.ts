@@ -16,7 +16,7 @@ import {
 } from "./predecessors.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import { pathTo, type Transport } from "./transport.ts";
-import { pause } from "./waiting.ts";
+import { pause, whenAborted } from "./waiting.ts";
 import { watch } from "./watch.ts";
 
 const reportsPerTtl = 3;
@@ -42,6 +42,7 @@ export async function register(
   server?: object,
 ): Promise<Registration> {
   const definition = parseRegistration(options);
+  options.signal?.throwIfAborted();
   const { name, id, ttl, check } = definition;
   const reporting = new AbortController();
   const { signal } = reporting;
@@ -92,6 +93,10 @@ export async function register(
   });
   await starting;
   void runDetached(keepReporting);
+  if (options.signal) {
+    const detach = whenAborted(options.signal, () => deregister().catch(transport.report));
+    whenAborted(signal, detach);
+  }
   return { id, deregister, [Symbol.asyncDispose]: deregister };
 }
 

@@ -3,6 +3,7 @@ import { parseWithExactFlags, stringifyWithExactFlags } from "../../core/types/k
 import { integer, listOf, nonEmpty, object, oneOf, parseFields, type Rule } from "../../core/types/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
+import { ConsulError } from "./errors.ts";
 import { type CallOptions, callRules, encodeBody, type Transport } from "./transport.ts";
 
 /**
@@ -91,7 +92,7 @@ export async function runTransaction(
     ...options,
     method: "PUT",
     body: stringifyWithExactFlags(await Promise.all(operations.map(encodeOperation))),
-    parse: parseWithExactFlags,
+    parse: parseOutcome,
     acceptedStatus: rollbackStatus,
   });
   if (!Errors?.length) return { ok: true, entries: (Results ?? []).map(({ KV }) => entryOf(KV)) };
@@ -101,6 +102,14 @@ export async function runTransaction(
     return { position: OpIndex, verb, key, message: What };
   });
   return { ok: false, errors };
+}
+
+/** Consul reports a denial like a conflict, but trying again cannot resolve it. */
+function parseOutcome(text: string): RawOutcome {
+  const outcome = parseWithExactFlags(text) as RawOutcome;
+  const denial = outcome.Errors?.find(({ What }) => What.startsWith("Permission denied"));
+  if (denial) throw new ConsulError("refused", `Operation ${denial.OpIndex} of the transaction: ${denial.What}`, { status: 403 });
+  return outcome;
 }
 
 async function encodeOperation({ verb, key, value, flags, index, session }: ParsedOperation): Promise<object> {

@@ -292,8 +292,8 @@ async function exchange<Body>(
     throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
   try {
     return { body: (text ? parse(text) : undefined) as Body, index: headers.get("X-Consul-Index"), token };
-  } catch {
-    throw failure("unavailable", "no JSON");
+  } catch (error) {
+    throw error instanceof ConsulError ? error : failure("unavailable", "no JSON");
   }
 }
 

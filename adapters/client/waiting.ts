@@ -20,7 +20,7 @@ export function linkedAbortController(...parents: readonly (AbortSignal | undefi
 }
 
 /** Calls `act` at once if the signal has aborted already. Returns a function that cancels. */
-function whenAborted(signal: AbortSignal, act: () => void): () => void {
+export function whenAborted(signal: AbortSignal, act: () => void): () => void {
   if (signal.aborted) act();
   else signal.addEventListener("abort", act);
   return () => signal.removeEventListener("abort", act);

@@ -62,6 +62,9 @@ export function watch<Body, State>(
 /** `states` must throw when `watching` aborts, which `return` and the client's shutdown do. */
 export function abortableWatch<State>(transport: Transport, watching: AbortController, states: Watch<State>): Watch<State> {
   async function* untilAborted(): Watch<State> {
+    // A loop that restarts its watch with an aborted signal must not starve the event loop.
+    if (watching.signal.aborted) await pause(0);
+
     const untrack = transport.trackWatch?.(() => watching.abort());
     try {
       yield* states;

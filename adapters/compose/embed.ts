@@ -201,6 +201,7 @@ export interface Preset {
  */
 export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOptions): Promise<AgentHandle> {
   const options = parseOptions(agentRules, given, "createAgent");
+  refuseUndefinedTokens(options.config?.plugins);
   const { listen = "random" } = options;
   const ports = preset.createRuntime({
     logSink: options.log ?? (() => {}),
@@ -296,6 +297,12 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     stop,
     [Symbol.asyncDispose]: stop,
   };
+}
+
+/** The configuration drops `undefined`, so an unset variable would select the default token. */
+function refuseUndefinedTokens(plugins: ConfigInput["plugins"]): void {
+  for (const [name, block] of Object.entries(plugins ?? {}))
+    if ("token" in Object(block)) parseSetting(string, Object(block).token, `The token of the plugin "${name}"`);
 }
 
 function localOf({ local }: AgentApi): AgentHandle["local"] {

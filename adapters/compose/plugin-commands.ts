@@ -117,9 +117,9 @@ async function runCommand(command: PluginCommand, call: Call<Flags>): Promise<nu
   });
 
   try {
-    const exitCode = await Promise.race([command.run({ flags, args, consul, signal }), timedOut]);
+    const exitCode = await Promise.race([command.run({ flags, args, consul, signal }), timedOut, whenStalled()]);
     if (exitCode !== undefined) return integer(0, 255)(exitCode, `The exit code of the command "${command.name}"`);
-    return signal.aborted ? await interrupted : 0;
+    return signal.aborted ? await interrupted : Number(process.exitCode ?? 0);
   } catch (error) {
     if (signal.aborted) return await interrupted;
     throw new CommandError(`Error: ${describeThrown(error)}`);
@@ -136,6 +136,13 @@ function nextInterruption({ host }: CliContext): Promise<number> {
     host.onSignal("SIGTERM", () => resolve(exitCodeBySignal.SIGTERM));
     process.stdout.on("error", () => resolve(exitCodeBySignal.SIGPIPE));
   });
+}
+
+/** A runtime exits with 0 if nothing is left that could settle the command's promise. */
+function whenStalled(): Promise<never> {
+  return new Promise((_, reject) =>
+    process.once("beforeExit", () => reject(new Error("the command's promise has never settled"))),
+  );
 }
 
 /** Writes to a pipe can be asynchronous, and exiting would cut them off. */

@@ -97,8 +97,7 @@ async function loadModules(options: UserPluginsOptions): Promise<readonly Loaded
   const moduleEntries = entries.filter(({ module }) => !objectNames.includes(module));
   if (moduleEntries.length === 0) return [];
 
-  const takenNames = plugins.map(({ name }) => name);
-  const modules = await options.loadModules(moduleEntries, takenNames);
+  const modules = await options.loadModules(moduleEntries, objectNames);
   const missing = modules.find(({ plugin, status }) => plugin === undefined && status.isRequired);
   if (missing !== undefined) throw requiredPluginError(missing.status);
   return modules;

@@ -19,7 +19,7 @@ import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
-import { type AgentPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
+import { type AgentPlugin, isInternalPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
@@ -66,7 +66,7 @@ export class Consul {
     const { plugins = [], idleTime = 30_000 } = parseOptions(consulRules, options, "Consul");
     this.#state = state;
     this.#variables = variables;
-    this.#hasUi = plugins.some(({ name }) => name === "ui");
+    this.#hasUi = plugins.some((plugin) => isInternalPlugin(plugin) && plugin.name === "ui");
     const alarms = new SqlAlarms(state.storage);
     const openStore = async () => createSqlStore(state.storage);
     const start = () =>

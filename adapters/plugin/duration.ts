@@ -10,5 +10,5 @@ import { parseArgument } from "../client/arguments.ts";
  * parseDuration("1m30s"); // 90000
  */
 export function parseDuration(value: Duration): number {
-  return parseArgument(duration, value, "A duration");
+  return parseArgument(duration, value, typeof value === "string" ? `The duration "${value}"` : "A duration");
 }

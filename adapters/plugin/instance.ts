@@ -58,13 +58,15 @@ export class PluginInstance implements InternalPlugin {
   readonly #starting = new CancelSource();
   readonly #stopping = new CancelSource();
   #isInSetup = true;
+  #hasStarted = false;
   #connection: InProcessClient | undefined;
-  /** Set when `start` is called, so that `stop` is never called without it. */
-  #startedLifecycle: PluginLifecycle | undefined;
+  /** Calls the plugin's `stop` once its `start` has settled. Does nothing before that is called. */
+  #callStop: () => Promise<unknown> = async () => {};
   #stopped: Promise<void> | undefined;
 
   constructor(options: PluginInstanceOptions) {
-    this.name = options.plugin.name;
+    // The prefix lets a later release add a built-in plugin whose name a user has already taken.
+    this.name = `plugin.${options.plugin.name}`;
     this.#options = options;
     this.#status = options.status;
   }
@@ -84,7 +86,13 @@ export class PluginInstance implements InternalPlugin {
     const { plugin, token, clock } = this.#options;
     const status = this.#status;
     const { internals, commit, discard } = stageRegistrations(agentInternals);
-    const scope: PluginScope = { internals, status, stopping: this.#stopping, waitUntilRunning: () => this.waitUntilRunning() };
+    const scope: PluginScope = {
+      internals,
+      status,
+      stopping: this.#stopping,
+      waitUntilRunning: () => this.waitUntilRunning(),
+      waitUntilStarted: () => this.waitUntilRunning().then(() => this.#hasStarted),
+    };
     this.#connection = createPluginClient(scope, token, () => this.#isInSetup);
 
     try {
@@ -116,7 +124,7 @@ export class PluginInstance implements InternalPlugin {
 
     const duringSetup = (): PluginScope => {
       if (this.#isInSetup) return scope;
-      throw new Error("A plugin can add extensions and listeners only during its setup");
+      throw scope.status.claim(new Error("A plugin can add extensions and listeners only during its setup"));
     };
 
     const context: PluginContext = {
@@ -141,9 +149,11 @@ export class PluginInstance implements InternalPlugin {
   async #start(lifecycle: PluginLifecycle): Promise<void> {
     const status = this.#status;
     if (this.#stopping.aborted) return;
-    this.#startedLifecycle = lifecycle;
+
+    const starting = Promise.resolve().then(() => lifecycle.start?.());
+    this.#callStop = () => Promise.allSettled([starting]).then(() => lifecycle.stop?.());
     try {
-      await lifecycle.start?.();
+      await starting;
     } catch (error) {
       // Stopping the plugin makes the pending calls of `start` reject.
       if (this.#stopping.aborted) return;
@@ -154,6 +164,7 @@ export class PluginInstance implements InternalPlugin {
 
     if (this.#stopping.aborted) return;
     status.state = "running";
+    this.#hasStarted = true;
     this.#starting.abort();
     for (const task of this.#tasks) task.start();
   }
@@ -171,9 +182,7 @@ export class PluginInstance implements InternalPlugin {
 
     // Watches and locks end first, because `stop` may wait for the loops that use them.
     await Promise.all([...this.#tasks.map((task) => task.stop()), this.#connection?.client.close()]);
-    await status.guard("failed to stop", () =>
-      withTimeout(this.#options.clock, stopTimeout, Promise.resolve(this.#startedLifecycle?.stop?.())),
-    );
+    await status.guard("failed to stop", () => withTimeout(this.#options.clock, stopTimeout, this.#callStop()));
     await this.#connection?.disconnect();
   }
 }

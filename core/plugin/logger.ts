@@ -24,7 +24,7 @@ export interface PluginLogger {
 
 export function createPluginLogger(logger: Logger): PluginLogger & Logger {
   // JavaScript callers pass what `console.log` accepts, such as an error in either position.
-  const log: PluginLogger["log"] = (level, message, fields) => logger.log(level, String(message), toFields(fields));
+  const log: PluginLogger["log"] = (level, message, fields) => logger.log(level, String(toLoggable(message)), toFields(fields));
   return {
     debug: (message, fields) => log("debug", message, fields),
     info: (message, fields) => log("info", message, fields),
@@ -39,5 +39,17 @@ export function createPluginLogger(logger: Logger): PluginLogger & Logger {
 function toFields(given: unknown): LogFields | undefined {
   if (given === undefined) return undefined;
   if (isError(given)) return { error: messageOf(given) };
-  return typeOf(given) === "Object" ? (given as LogFields) : { value: given };
+  if (typeOf(given) !== "Object") return { value: toLoggable(given) };
+  return Object.fromEntries(Object.entries(given as LogFields).map(([key, value]) => [key, toLoggable(value)]));
+}
+
+/** The agent's logger would throw for a circular object, or for one that contains a bigint. */
+function toLoggable(value: unknown): unknown {
+  if (isError(value)) return messageOf(value);
+  if (typeof value !== "object") return value;
+  try {
+    return JSON.stringify(value, (_, member) => (typeof member === "bigint" ? member.toString() : member));
+  } catch {
+    return `[${typeOf(value)} that cannot be shown]`;
+  }
 }

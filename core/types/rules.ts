@@ -130,6 +130,9 @@ export function parseFields<Fields>(
   given: unknown,
   name: string,
 ): Parsed<Fields> {
+  const unknown = Object.keys(object(given ?? {}, name)).find((key) => !Object.hasOwn(rules, key));
+  if (unknown !== undefined) throw new TypeError(`${name} has no "${unknown}". Its keys are ${Object.keys(rules).join(", ")}`);
+
   const parsed = optionsOf(rules)(given, name);
   const missing = required.find((key) => parsed[key] === undefined);
   if (missing !== undefined) throw new TypeError(`${name}.${missing} is required`);

@@ -148,9 +148,10 @@ describe("a faulty plugin", () => {
     const cases: readonly (readonly [string, RegExp])[] = [
       ['throw new Error("early")', /could not be loaded.*0.mjs error=early/],
       ["\nexport default {,", /could not be loaded.*1.mjs:2/],
-      [plugin("http", ""), /2.mjs.*another plugin is named/],
+      [plugin("http", ""), /Loaded plugin: plugin=http/],
       ['export default { name: "a", after: ["none"], setup() {} }', /3.mjs.*has no "after"/],
       [plugin("b", `${route} throw Object.create(null)`), /failed in setup.*plugin=b .*cannot be shown/],
+      [plugin("b", ""), /5.mjs.*another plugin is named/],
       [plugin("c", 'extend(httpRoutes, { path: "/v1/c" })'), /failed in setup.*plugin=c .*methods/],
       [plugin("d", "return Promise.reject(1)"), /failed in setup: plugin=d /],
       [plugin("e", "return { start() { throw 1 } }"), /failed to start: plugin=e/],
@@ -204,6 +205,6 @@ describe("a faulty plugin", () => {
   it("a module that declares itself required stops the agent's start if its export is malformed", async () => {
     await using folder = folderWith({ "a.mjs": 'export default { name: "a", required: true, setUp() {} }' });
     const starting = createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] }, log() {} });
-    await assert.rejects(starting, /The required plugin .* has no "setUp". The nearest is "setup"/);
+    await assert.rejects(starting, /The required plugin .* has no "setUp". Its keys are .*setup/);
   });
 });

@@ -1,8 +1,10 @@
 /** Registering checks whose type a plugin provides, and restarting an agent that has them. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
+import { createClient } from "../../adapters/client/client.ts";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import type { CheckType, Plugin } from "../../adapters/plugin/mod.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -63,8 +65,22 @@ describe("checks of a plugin's type", () => {
 
   it("the JavaScript client registers a check of a type that allows remote registration", async () => {
     await using agent = await startAgent({ plugins: [echoPlugin({ allowRemoteRegistration: true })] });
-    await using _web = await agent.consul.register({ name: "web", check: { ...check, id: "c" } });
+    await using _web = await createClient({ fetch: agent.fetch }).register({ name: "web", check: { ...check, id: "c" } });
     assert.deepEqual(await echoed(agent), settings);
+  });
+
+  it("a plugin's own client may register any check type, and the caller client of its route may not", async () => {
+    const service = { name: "web", check: { ...check, id: "c" } };
+    const registrar: Plugin = {
+      name: "registrar",
+      setup({ addRoute, consul }) {
+        addRoute({ path: "/v1/own", handler: async (_, { caller }) => new Response((await caller.register(service)).id) });
+        return { start: () => consul.register(service) };
+      },
+    };
+    await using agent = await startAgent({ plugins: [echoPlugin(), registrar] });
+    assert.deepEqual(await echoed(agent), settings);
+    assert.match(await (await agent.fetch("/v1/own")).text(), /allow_remote_check_types/);
   });
 
   it("no route of the HTTP API runs a plugin's check unless that is allowed", async () => {

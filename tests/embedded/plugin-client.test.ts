@@ -56,6 +56,50 @@ describe("the client of a plugin", () => {
     await assert.rejects(unknown.kv.put("mine", "a"), /ACL not found/);
   });
 
+  it("a plugin's start waits until its token has been created, and says so", async () => {
+    const token = crypto.randomUUID();
+    await using agent = await agentWith(({ consul }) => ({ start: () => consul.kv.put("a", "b") }), {
+      config: { ...aclConfig, plugins: { subject: { token, required: true } } },
+      overrides: skipDelays(5000),
+    });
+    await waitForStatus(agent, ({ lastError }) => /waiting for its token/.test(`${lastError?.message}`));
+    const body = { SecretID: token, Policies: [{ Name: "global-management" }] };
+    await agent.createClient({ token: managementSecret }).request("/v1/acl/token", { method: "PUT", body });
+    await waitForStatus(agent, ({ state }) => state === "running");
+  });
+
+  it("a service that a task registers with its signal is deregistered when the task ends", async () => {
+    const registered = deferred();
+    await using agent = await agentWith(({ consul, addTask }) =>
+      addTask(({ signal }) => consul.register({ name: "web", signal }).then(() => registered.resolve())),
+    );
+    await registered.promise;
+    await waitFor(
+      () => agent.consul.request<object>("/v1/agent/services"),
+      (services) => Object.keys(services).length === 0,
+    );
+    await assert.rejects(agent.consul.register({ name: "web", signal: AbortSignal.abort() }), { name: "AbortError" });
+  });
+
+  it("a failure that a plugin's watch outlives becomes the plugin's last error", async () => {
+    await using agent = await agentWith(({ consul, addTask }) =>
+      addTask(({ signal }) => consul.kv.watch("a", { datacenter: "typo", signal }).next()),
+    );
+    const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
+    assert.match(lastError!.message, /^failed in a watch, lock or registration: .*No path to datacenter/);
+  });
+
+  it("a plugin's client rejects calls beyond 4,096 in progress", async () => {
+    const client = deferred<Client>();
+    await using _agent = await agentWith(({ consul }) => client.resolve(consul));
+    const { kv } = await client.promise;
+    const signal = AbortSignal.abort();
+    const others = Promise.allSettled(Array.from({ length: 4096 }, () => kv.get("a", { signal })));
+    await assert.rejects(kv.get("a"), /more than 4096 calls in progress/);
+    await others;
+    assert.equal(await kv.get("a"), undefined);
+  });
+
   const endings = { stops: (agent: AgentHandle) => agent.stop(), leaves: (agent: AgentHandle) => agent.api.leave() };
   for (const [how, end] of Object.entries(endings))
     it(`an agent that ${how} ends a plugin's watches, locks and registrations, and lets its stop write`, async () => {
@@ -98,6 +142,24 @@ describe("the client of an embedded agent", () => {
     await assert.rejects(agent.consul.kv.put("a", "b"), { status: 403 });
     assert.equal(await agent.createClient({ token: managementSecret }).kv.put("a", "b"), true);
     assert.throws(() => agent.createClient({ token: undefined as never }), /options.token must be/);
+  });
+
+  it("a loop of reads, of aborted calls or of aborted watches in process lets timers run", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    const { kv } = agent.consul;
+    const signal = AbortSignal.abort();
+    for (const call of [
+      () => kv.get("a"),
+      () => kv.get("a", { signal }).catch(() => {}),
+      () => kv.watch("a", { signal }).next(),
+    ]) {
+      let hasFired = false;
+      setTimeout(() => {
+        hasFired = true;
+      });
+      for (let calls = 0; !hasFired && calls < 10_000; calls++) await call();
+      assert.ok(hasFired, `${call}`);
+    }
   });
 
   it("agent.stop() ends the watches of agent.consul, and later calls reject", async () => {

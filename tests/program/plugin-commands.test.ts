@@ -23,6 +23,8 @@ export default {
     }),
     command("needy", () => 7, { flags: { key: flag("string", { required: true }) } }),
     command("throw", () => Promise.reject(new Error("broken"))),
+    command("stall", () => new Promise(() => {})),
+    command("code", () => { process.exitCode = 3; }),
     command("put", async ({ consul }) => console.log(await consul.kv.put("a", "b"))),
     command("flood", () => { for (let line = 0; line < 1000; line++) console.log("x".repeat(999)); }),
     command("hold", ({ consul }) => consul.lock("lock", (signal) => new Promise((resolve) => {
@@ -66,7 +68,13 @@ describe("the commands of plugins", () => {
 
   it("a plugin's command sets the exit code, and fails for an error, a missing flag or a surplus argument", async () => {
     assert.equal((await withTools("consul needy -key a")).code, 7);
-    const failures = { throw: /^Error: broken\n$/, needy: /-key is required/, "needy -key a b": /Too many arguments/ };
+    assert.equal((await withTools("consul code")).code, 3);
+    const failures = {
+      stall: /never settled/,
+      throw: /^Error: broken\n$/,
+      needy: /-key is required/,
+      "needy -key a b": /Too many arguments/,
+    };
     for (const [line, message] of Object.entries(failures)) {
       const { code, stderr } = await withTools(`consul ${line}`);
       assert.match(stderr, message);

@@ -65,9 +65,8 @@ describe("`consul plugin new`", needsDig, () => {
     assert.equal(code, 0, stdout);
   });
 
-  it("`consul plugin new` rejects an unknown kind, and the name of a built-in plugin", async () => {
+  it("`consul plugin new` rejects an unknown kind", async () => {
     const { sh } = folderWith({});
     assert.match((await sh("consul plugin new toString a")).stderr, /The kinds are: route, /);
-    assert.match((await sh("consul plugin new route dns")).stderr, /The plugin dns is built in/);
   });
 });

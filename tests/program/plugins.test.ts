@@ -139,13 +139,15 @@ describe("user-written plugins", () => {
       "nested.ts": 'export { default } from "./lib/work.ts";',
       "lib/work.ts": `import { parseDuration } from "proconsul/unstable";
         export default { name: "nested", setup() { setTimeout(() => { parseDuration(undefined!); }); } };`,
-      "careless.mjs": 'export default { name: "careless", setup: ({ consul }) => ({ start() { consul.request("/v1/none"); } }) }',
+      "careless.mjs":
+        'export default { name: "careless", setup: ({ consul, on }) => ({ start() { consul.request("/v1/none"); setTimeout(on); } }) }',
     });
     const agent = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=nested.ts", "-plugin=careless.mjs"] });
     test.after(() => agent.stop());
-    await agent.said(/(?:uncaught.*){2}/s);
+    await agent.said(/(?:uncaught.*){3}/s);
     assert.match(agent.output, /left an error uncaught: plugin=nested /);
     assert.match(agent.output, /left an error uncaught: plugin=careless .*404/);
+    assert.match(agent.output, /left an error uncaught: plugin=careless .*only during its setup/);
   });
 
   it("`consul agent` exits with 1 if a required plugin fails to start", async () => {

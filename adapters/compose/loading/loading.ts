@@ -28,7 +28,7 @@ export interface LoadedModule {
 
 interface LoadOptions {
   readonly runtime: Runtime;
-  /** The names of the plugins that the agent already has. */
+  /** The names of the plugin objects that the program has passed in. */
   readonly takenNames: readonly string[];
   /** Only an agent that owns its process may install handlers for uncaught errors. */
   readonly ownsProcess: boolean;

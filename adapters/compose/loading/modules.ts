@@ -21,6 +21,7 @@ export async function findModule({ module, namedIn }: PluginEntry): Promise<stri
     await requireTrustedLookup(isPath ? [path, join(path, "package.json")] : lookupPathsOf(module, folder));
     return main;
   }
+  if (!isPath && found?.isDirectory()) throw new Error(`no such package is installed. For the directory, write "./${module}"`);
   throw new Error(`there is no file ${path}${isPath ? "" : `, and no such package is installed in ${folder} or above it`}`);
 }
 

@@ -9,9 +9,11 @@ import { fileURLToPath } from "node:url";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { ConsulError } from "../../client/errors.ts";
-import { ownerOfClientError } from "../../plugin/plugin-client.ts";
-import { StatusTracker } from "../../plugin/support/status.ts";
+import { ownerOfError, StatusTracker } from "../../plugin/support/status.ts";
 import { filesImportedBy } from "./ownership.ts";
+
+/** With the default of 10, the plugin's frame could be cut off below those of the agent. */
+const stackFramesMin = 50;
 
 /** Installs the handlers of the process. The `source` of each status is a plugin's main file. */
 export async function catchUncaught(statuses: readonly StatusTracker[], runtime: Runtime): Promise<void> {
@@ -30,7 +32,7 @@ export async function catchUncaught(statuses: readonly StatusTracker[], runtime:
 
   function onUncaught(error: unknown): void {
     const files = stackFilesOf(error);
-    const owner = ownerOfClientError(error) ?? ownerOf(files);
+    const owner = ownerOfError(error) ?? ownerOf(files);
     const hasOnlyAgentFrames = files.length > 0 && files.every((file) => isAgentFile(file, thisFile));
     if (owner === undefined && hasOnlyAgentFrames && !isExpectedRejection(error)) {
       process.stderr.write(`${(error as Error).stack}\n`);
@@ -42,16 +44,20 @@ export async function catchUncaught(statuses: readonly StatusTracker[], runtime:
     (owner ?? onlyPlugin ?? unattributed).reportError("left an error uncaught", error);
   }
 
+  Error.stackTraceLimit = Math.max(Error.stackTraceLimit, stackFramesMin);
   process.on("uncaughtException", onUncaught);
   process.on("unhandledRejection", onUncaught);
 }
 
 /**
  * The agent creates these errors as the result of a call, which a plugin may have forgotten to
- * await. An AbortError is the reason of an aborted signal.
+ * await. An AbortError is the reason of an aborted signal. A SyntaxError comes from `entry.json()`,
+ * where Bun's tail calls can remove the plugin's frame.
  */
 function isExpectedRejection(error: unknown): boolean {
-  return error instanceof AgentError || error instanceof ConsulError || Object(error).name === "AbortError";
+  return (
+    error instanceof AgentError || error instanceof ConsulError || ["AbortError", "SyntaxError"].includes(Object(error).name)
+  );
 }
 
 /** A stack names the chunks, which share a folder, or with source maps the sources. */

@@ -12,7 +12,14 @@ import { readToken } from "../../../plugins/http/token.ts";
 import type { Client } from "../../client/create.ts";
 import { ConsulError } from "../../client/errors.ts";
 import { createInProcessClient, type InProcessClient } from "../support/client.ts";
-import { hasResponse, isResponse, notRunningResponse, responseForError, withResponse } from "../support/responses.ts";
+import {
+  hasResponse,
+  isResponse,
+  notRunningResponse,
+  requireValidResponse,
+  responseForError,
+  withResponse,
+} from "../support/responses.ts";
 import type { PluginScope } from "../support/scope.ts";
 
 /** A path of the agent's HTTP API that a plugin serves. */
@@ -142,12 +149,14 @@ async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived
   const isApp = typeof handler !== "function";
   const ended = new AbortController();
   const request = toWebRequest(arrived, isApp ? pathBelow : arrived.path, () => readBody(arrived), ended.signal);
+  Object.defineProperty(request, "json", { value: () => readJson(request) });
   const end = abortWith(anyCancel(arrived.cancel, scope.stopping), ended);
   const context = createRouteContext(scope, arrived, ended.signal);
   const reason = `failed in the route ${path}`;
   try {
     const response = await (isApp ? handler.fetch(request, context) : handler(request, context));
     if (!isResponse(response)) throw new TypeError("the handler must return a Response");
+    requireValidResponse(response);
     // Hono catches the errors of its handlers, so the status is their only trace.
     if (isApp && response.status === 500) scope.status.reportError(reason, "its app responded with the status 500");
 
@@ -172,6 +181,15 @@ function readBody(request: HttpRequest): Promise<Uint8Array> {
   return request.body(bodyBytesMax).catch((error: unknown) => {
     throw error instanceof AgentError ? withResponse(error, errorReply(error).status) : error;
   });
+}
+
+async function readJson(request: Request): Promise<unknown> {
+  const text = await request.text();
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw withResponse(new SyntaxError("Bad request: the body is not valid JSON"), 400);
+  }
 }
 
 function createRouteContext({ internals }: PluginScope, request: HttpRequest, ended: AbortSignal): RouteContext {

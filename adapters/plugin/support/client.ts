@@ -3,6 +3,7 @@
  * those from a socket, so they get the same validation and the same ACL checks.
  */
 import type { InternalContext } from "../../../core/plugin/plugin.ts";
+import { runSoon } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/mod.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
@@ -31,7 +32,7 @@ export interface InProcessClient {
 }
 
 export function createInProcessClient(
-  agent: Pick<InternalContext<unknown>, "extensions">,
+  agent: Pick<InternalContext<unknown>, "extensions" | "runtime">,
   { token, from, onError, onActiveChange, intercept = (send) => send() }: InProcessClientOptions,
 ): InProcessClient {
   let isConnected = true;
@@ -43,12 +44,24 @@ export function createInProcessClient(
     return api.fetch(new Request(url, { method, headers, body, signal } as RequestInit), from);
   };
 
+  // A request in process needs no I/O, so a loop of them would starve timers and sockets.
+  const nextTurn = () => new Promise<void>((resolve) => runSoon(agent.runtime.clock, resolve));
+  const interceptAndYield: Interceptor = async (send, signal) => {
+    try {
+      return await intercept(() => nextTurn().then(send), signal);
+    } catch (error) {
+      // The interceptor may have rejected without sending.
+      await nextTurn();
+      throw error;
+    }
+  };
+
   // With an address, the client ignores the CONSUL_HTTP_* variables of the agent's environment.
   const options = {
     address: "http://agent",
     token,
     fetch,
-    intercept,
+    intercept: interceptAndYield,
     onError,
     shutdownDelay: 0,
     shutdownTimeout: clientCloseTimeout,

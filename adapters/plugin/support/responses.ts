@@ -11,6 +11,13 @@ export function isResponse(value: unknown): value is Response {
   return typeof Object(value).arrayBuffer === "function" && typeof Object(value).status === "number";
 }
 
+/** `Headers` accepts control characters, for which the HTTP server would drop the connection. */
+export function requireValidResponse(response: Response): Response {
+  for (const [name, value] of response.headers)
+    if (/[^\t\x20-\x7e\x80-\xff]/.test(value)) throw new TypeError(`the response header ${name} has a control character`);
+  return response;
+}
+
 export function hasResponse(error: unknown): error is ErrorWithResponse {
   return typeof Object(error).getResponse === "function";
 }

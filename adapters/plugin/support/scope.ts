@@ -14,4 +14,6 @@ export interface PluginScope {
   readonly stopping: Cancel;
   /** Resolves with whether the plugin is running. Waits up to 5 s for one that is starting. */
   waitUntilRunning(): Promise<boolean>;
+  /** Like {@link waitUntilRunning}, but also true for a plugin that has run and then stopped. */
+  waitUntilStarted(): Promise<boolean>;
 }

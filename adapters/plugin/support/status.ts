@@ -1,12 +1,22 @@
 /** Records the state and the errors of one plugin, and logs those errors. */
 import type { PluginState, PluginStatus } from "../../../core/api/plugins.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { AgentError, isError, messageOf } from "../../../core/types/errors.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
+import { ConsulError } from "../../client/errors.ts";
 
 const errorLengthMax = 1000;
 /** After this many errors with the same reason, only the 16th, the 32nd and so on are logged. */
 const errorsLoggedInFull = 8;
+
+const framesLoggedMax = 3;
+
+const errorOwners = new WeakMap<object, StatusTracker>();
+
+/** Returns the plugin that has claimed this error, if any has. */
+export function ownerOfError(error: unknown): StatusTracker | undefined {
+  return errorOwners.get(Object(error));
+}
 
 export class StatusTracker {
   /** The path of the module, until the module has been loaded. */
@@ -40,7 +50,12 @@ export class StatusTracker {
     if (!shouldLog) return;
     logger
       .child("agent")
-      .log("error", `Plugin ${reason}`, { plugin: this.name, error: description, ...(times > 1 && { times }) });
+      .log("error", `Plugin ${reason}`, {
+        plugin: this.name,
+        error: description,
+        ...(times > 1 && { times }),
+        ...locationOf(error),
+      });
   }
 
   /** Like {@link reportError}, for an error that has already been logged. */
@@ -66,10 +81,28 @@ export class StatusTracker {
     }
   }
 
+  /**
+   * Marks an error that the agent hands to this plugin. If the plugin does not catch it, its stack
+   * trace may show only the agent's code.
+   */
+  claim<Thrown>(error: Thrown): Thrown {
+    errorOwners.set(Object(error), this);
+    return error;
+  }
+
   current(): PluginStatus {
     const { name, source, state, isRequired } = this;
     return { name, source, state, isRequired, errorCount: this.#errorCount, lastError: this.#lastError };
   }
+}
+
+/** The top of the stack trace. That of a failed request or a timeout shows only the agent. */
+function locationOf(error: unknown): { readonly at?: string } {
+  if (!isError(error) || error instanceof AgentError || error instanceof ConsulError) return {};
+
+  const frames = String(error.stack).match(/(?<=^ +at ).*/gm) ?? [];
+  const shown = frames.filter((frame) => !frame.includes("node:")).slice(0, framesLoggedMax);
+  return shown.length === 0 ? {} : { at: oneLine(shown.join(", "), errorLengthMax) };
 }
 
 /** Returns one line of limited length for any value that was thrown. */

@@ -28,13 +28,24 @@ if its import, setup or start has failed. After other errors it keeps running. W
     const plugins = recordListOf(await orFailWithNotFoundHint("Error listing plugins", api.getJson("/v1/agent/plugins", {})));
 
     if (flags.format === "json") printLine(context, indentJson(jsonInInsertionOrder(plugins)));
-    else printLine(context, formatTable([["Name", "State", "Required", "Source", "Last Error"], ...plugins.map(rowOf)]));
+    else printLine(context, formatPlugins(plugins));
     return 0;
   },
 });
 
+/** Built-in plugins always run, so their names are enough. */
+function formatPlugins(plugins: readonly Fields[]): string {
+  const isBuiltIn = (plugin: Fields) => plugin["Source"] === "built-in";
+  const rows = plugins.filter((plugin) => !isBuiltIn(plugin)).map(rowOf);
+  const builtInNames = plugins.filter(isBuiltIn).map((plugin) => escapeUnprintable(fieldText(plugin, "Name")));
+
+  const header = ["Name", "State", "Required", "Source", "Errors", "Last Error"];
+  const table = rows.length === 0 ? "This agent has only built-in plugins." : formatTable([header, ...rows]);
+  return `${table}\n\nBuilt in and running: ${builtInNames.join(", ")}`;
+}
+
 function rowOf(plugin: Fields): string[] {
-  const cells = ["Name", "State", "Required", "Source"].map((name) => fieldText(plugin, name));
+  const cells = ["Name", "State", "Required", "Source", "ErrorCount"].map((name) => fieldText(plugin, name));
   const error = plugin["LastError"];
   const errorText = error ? `${fieldText(error, "Time")} ${fieldText(error, "Message")}` : "-";
 

@@ -67,10 +67,6 @@ async function checkName(context: CliContext, kind: string, name: string): Promi
 
   if (kind === "join" && (await context.discovery?.([]))?.names.includes(name))
     throw new CommandError(`The provider ${name} is built in: see "consul discover ${name}". Choose another name.`);
-
-  const builtIn = (await context.builtInPlugins?.()) ?? [];
-  if (builtIn.some((plugin) => plugin.name === name))
-    throw new CommandError(`The plugin ${name} is built in. Choose another name.`);
 }
 
 async function createFiles({ host }: CliContext, files: Readonly<Record<string, string>>): Promise<void> {

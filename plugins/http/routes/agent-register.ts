@@ -1,4 +1,5 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
+
 import type { Permission } from "../../../core/acl/authorizer.ts";
 import type { PermissionGuard } from "../../../core/api/local.ts";
 import {
@@ -10,7 +11,7 @@ import {
   permissionsToRegisterCheck,
   permissionsToRegisterService,
 } from "../../../core/api/local-access.ts";
-import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
@@ -26,6 +27,7 @@ import { parseEnableParameter, readToken, refuseNamespace } from "../query.ts";
 import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
 import { emptyReply, HttpError } from "../reply.ts";
+import { inProcessAddress } from "../route.ts";
 import { requirePathSuffix } from "./selection.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
@@ -118,7 +120,7 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
   const permit = await demandService(context, request, definition);
   await context.agent.local.registerService(
-    { ...definition, token: readToken(request) ?? "" },
+    { ...definition, checks: definition.checks.map((check) => withOrigin(check, request)), token: readToken(request) ?? "" },
     {
       replaceExistingChecks,
       permit,
@@ -132,7 +134,12 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   const error = validateCheckDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
   const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
-  await context.agent.local.registerCheck({ ...definition, token: readToken(request) ?? "" }, permit);
+  await context.agent.local.registerCheck({ ...withOrigin(definition, request), token: readToken(request) ?? "" }, permit);
+}
+
+/** The code in the agent's own process may use every check type, as configuration files may. */
+function withOrigin(check: CheckDefinition, { from }: HttpRequest): CheckDefinition {
+  return check.type && from === inProcessAddress ? { ...check, isLocal: true } : check;
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {

@@ -41,11 +41,10 @@ describe("proconsul/client", () => {
     assert.deepEqual(paths, [`/v1/agent/service/deregister/${second.id}`]);
   });
 
-  it("kv.transaction reports a missing permission as a failed operation", async () => {
+  it("kv.transaction rejects with the status 403 if a permission is missing", async () => {
     await using secured = await createAgent({ config: { acl: { enabled: true, default_policy: "deny" } } });
     const { kv } = createClient({ address: secured.url!, timeout: waitLimit });
-    const result = await kv.transaction([{ verb: "set", key: "a", value: 1 }]);
-    assert.match(result.ok ? "" : result.errors[0]!.message, /Permission denied/);
+    await assert.rejects(kv.transaction([{ verb: "set", key: "a", value: 1 }]), { code: "refused", status: 403 });
   });
 
   it("a registration of proconsul/client recovers in the catalog after its first token has ended", async () => {

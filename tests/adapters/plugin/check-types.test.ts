@@ -48,7 +48,7 @@ describe("addCheckType", () => {
     [{ name: "docker", run: pass }, /cannot be "docker"/],
     [{ name: "session", run: pass }, /cannot be "session"/],
     [{ name: "My Check", run: pass }, /name must begin with a letter/],
-    [{ name: "a" }, /run is missing/],
+    [{ name: "a" }, /run is required/],
     [{ name: "a", run: pass, settings: {} }, /settings must be a Standard Schema/],
     [{ name: "a", run: pass, allowRemoteRegistration: "no" }, /must be a boolean/],
   ] as const)

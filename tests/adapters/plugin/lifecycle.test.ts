@@ -47,6 +47,14 @@ describe("the settings of a plugin", () => {
     assert.deepEqual(seen, [2000, { wait: "2s" }]);
   });
 
+  it("createAgent rejects a plugin's token that is undefined, instead of using the default token", async () => {
+    const config = { plugins: { subject: { token: undefined as never } } };
+    await assert.rejects(
+      agentWith(() => {}, { config }),
+      /The token of the plugin "subject" must be/,
+    );
+  });
+
   it("a plugin without setup rejects a config block", async () => {
     await assert.rejects(start({ name, providers: [] }, { n: 1 }), /it takes no settings, but its config has "n"/);
   });
@@ -94,7 +102,7 @@ describe("the life cycle of a plugin", () => {
     hangs: [never, /timed out after 15 s/],
     "uses the client": [async ({ consul }) => void (await consul.kv.get("a")), /Use consul in start or in a task/],
     "listens for an unknown event": [({ on }) => on("memberJoin" as never, () => {}), /must be one of memberJoined/],
-    "misspells stop": [() => ({ stopp() {} }) as never, /The nearest is "stop"/],
+    "misspells stop": [() => ({ stopp() {} }) as never, /has no "stopp". Its keys are start, stop/],
   };
   for (const [how, [setup, message]] of Object.entries(failingSetups))
     it(`a plugin whose setup ${how} is marked as failed, and none of its extensions is added`, async () => {
@@ -130,6 +138,23 @@ describe("the life cycle of a plugin", () => {
     assert.equal(statusOf(agent).state, "starting");
     await agent.stop();
     assert.equal(statusOf(agent).lastError?.message, "failed to stop: timed out after 3 s");
+  });
+
+  it("a plugin's stop is called only after its slow start has returned", async () => {
+    const steps: string[] = [];
+    const agent = await agentWith(
+      ({ signal, consul }) => ({
+        async start() {
+          await whenAborted(signal);
+          await consul.kv.get("a");
+          steps.push("started");
+        },
+        stop: () => steps.push("stopped"),
+      }),
+      { overrides: skipDelays(5000) },
+    );
+    await agent.stop();
+    assert.deepEqual(steps, ["started", "stopped"]);
   });
 
   it("createAgent rejects if a required plugin fails in setup or start", async () => {
@@ -219,7 +244,22 @@ describe("the background work of a plugin", () => {
       },
     );
     await agent.fetch("/v1/agent/reload", { method: "PUT" });
-    assert.match(log.join("\n"), /\[WARN\] +agent\.subject: Oh: error=no/);
+    assert.match(log.join("\n"), /\[WARN\] +agent\.plugin\.subject: Oh: error=no/);
+  });
+
+  it("a plugin's logger accepts bigints and circular objects, and a plugin's error is logged with its place", async () => {
+    const log: string[] = [];
+    await using _agent = await agentWith(
+      function faultySetup({ logger }) {
+        const circular: Record<string, unknown> = {};
+        circular.self = circular;
+        logger.info("Odd", { nested: { flags: 1n }, circular });
+        throw new Error("broken");
+      },
+      { log: (line) => log.push(line) },
+    );
+    assert.match(log.join("\n"), /Odd: nested=.*"flags":"1".* circular=.*cannot be shown/);
+    assert.match(log.join("\n"), /failed in setup: plugin=subject error=broken at=.*faultySetup/);
   });
 
   it("an auto-join provider gets the agent's gossip address, and its error is recorded without secrets", async () => {

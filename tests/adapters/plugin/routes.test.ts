@@ -1,6 +1,7 @@
 /** The routes and the middleware of plugins, and the permissions with which they act. */
 import { Hono } from "hono";
-import type { Client, PluginRoute, RouteContext } from "../../../adapters/plugin/mod.ts";
+import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import type { Client, PluginMiddleware, PluginRoute, RouteContext } from "../../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../../support/acl.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { agentWith, deferred, statusOf, whenAborted } from "../../support/plugins.ts";
@@ -101,6 +102,10 @@ describe("a plugin's route", () => {
 
   const failures: Record<string, readonly [PluginRoute["handler"], string]> = {
     throws: [() => assert.fail("s3cret"), "s3cret"],
+    "sets an invalid header": [
+      () => new Response("", { headers: { a: "\x01" } }),
+      "the response header a has a control character",
+    ],
     "returns no Response": [() => ({ a: 1 }) as never, "the handler must return a Response"],
     "is an app that responds with 500": [new Hono().all("*", (c) => c.text("", 500)), "its app responded with the status 500"],
   };
@@ -121,8 +126,9 @@ describe("a plugin's route", () => {
     assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
   });
 
-  it("a route responds with 413 to a body above 1 MiB, which is no error of the plugin", async () => {
-    await using agent = await agentServing({ handler: async (request) => new Response(await request.text()) });
+  it("a route responds with 413 to a body above 1 MiB and with 400 to malformed JSON, which are no errors of the plugin", async () => {
+    await using agent = await agentServing({ handler: async (request) => Response.json(await request.json()) });
+    assert.equal((await agent.fetch("/v1/own/", { method: "PUT", body: "{" })).status, 400);
     assert.equal((await agent.fetch("/v1/own/", { method: "PUT", body: "x".repeat(2 ** 20 + 1) })).status, 413);
     assert.equal(statusOf(agent).errorCount, 0);
   });
@@ -134,7 +140,7 @@ describe("a plugin's route", () => {
       [{ path: "/v1/first" }, /already serves/],
       [{ handler: new Hono() }, /must end in "\/"/],
       [{ methods: [] }, /methods is empty/],
-      [{ permissions: "none" }, /The nearest is "permission"/],
+      [{ permissions: "none" }, /has no "permissions"/],
       [{ permission: "open" }, /must be "none" or/],
       [{ permission: { resource: "key", action: "read" } }, /name is required/],
       [{ permission: { resource: "operator", action: "read", name: "a" } }, /name must be left out/],
@@ -156,10 +162,45 @@ describe("a plugin's middleware", () => {
     assert.equal(await agent.consul.kv.put("a", "b"), true);
   });
 
-  it("middleware that throws or forgets next() fails the request before it has an effect", async () => {
-    for (const handler of [() => assert.fail("broken"), async () => {}]) {
+  it("middleware whose path ends in a slash covers all paths below it, like a route", async () => {
+    await using agent = await agentWith(({ addMiddleware }) =>
+      addMiddleware({ path: "/v1/kv/", handler: async (c) => c.text("", 401) }),
+    );
+    for (const path of ["/v1/kv/", "/v1/kv/a/b"]) assert.equal((await agent.fetch(path)).status, 401);
+    assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
+  });
+
+  it("middleware that calls next() without await still gets the API's response sent", async () => {
+    await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ handler: async (_, next) => void next() }));
+    assert.equal(await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "b" })).json(), true);
+  });
+
+  it("a required plugin's middleware keeps passing requests on while the agent shuts down", async () => {
+    const statuses: number[] = [];
+    const agent: AgentHandle = await agentWith(
+      ({ addMiddleware }) => {
+        addMiddleware({ handler: (_, next) => next() });
+        return { stop: async () => statuses.push((await agent.fetch("/v1/status/leader")).status) };
+      },
+      { config: { plugins: { subject: { required: true } } } },
+    );
+    await agent.stop();
+    assert.deepEqual(statuses, [200]);
+  });
+
+  it("middleware that throws, calls next(error), or calls next() late or never fails the request before it has an effect", async () => {
+    let lateNext = async (): Promise<void> => {};
+    const handlers: PluginMiddleware["handler"][] = [
+      () => assert.fail("broken"),
+      (_, next: (error: Error) => Promise<void>) => next(new Error("unauthorized")),
+      async (_, next) => {
+        lateNext = next;
+      },
+    ];
+    for (const handler of handlers) {
       await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ handler }));
       assert.equal((await agent.fetch("/v1/kv/a", { method: "PUT", body: "b" })).status, 500);
+      await lateNext();
       assert.equal(await agent.consul.kv.get("a"), undefined);
       assert.match(statusOf(agent).lastError!.message, /^failed in its middleware/);
     }

@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { after, before } from "node:test";
 import { Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
+import { every } from "hono/combine";
 import { compress } from "hono/compress";
 import { cors } from "hono/cors";
 import { streamText } from "hono/streaming";
@@ -31,7 +32,7 @@ const plugin: Plugin = {
       .get("/*", (c) => c.text(c.req.path));
     addRoute({ path: "/v1/app/", handler: app });
     addMiddleware({ path: "/v1/kv/closed/*", handler: bearerAuth({ token: "secret" }) });
-    for (const path of ["/v1/agent/*", "/v1/status/*", "/v1/kv/open"]) addMiddleware({ path, handler: cors() });
+    for (const path of ["/v1/agent/*", "/v1/status/*", "/v1/kv/open"]) addMiddleware({ path, handler: every(cors()) });
     addMiddleware({ path: "/v1/agent/self", handler: compress() });
     addMiddleware({ path: "/v1/kv/forgotten", handler: async () => {} });
     internalsOf(context).extend(httpRoutes, { path: "/v1/acl/login", methods: ["GET"], handle: () => new Response("replaced") });
