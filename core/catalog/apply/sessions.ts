@@ -56,9 +56,9 @@ function setSessionChecks(
   output: string,
 ): readonly CheckRecord[] {
   if (name === "") return [];
-  const before = [...tables.checks.rows(caseInsensitiveKey(node))].filter(
-    (check) => check.type === sessionType && check.definition["SessionName"] === name && check.status !== status,
-  );
+  const before = tables.checks
+    .by("sessionName", caseInsensitiveKey(node, name))
+    .filter((check) => check.definition["SessionName"] === name && check.status !== status);
   return before.map((old) => {
     const check = { ...old, status, since: tables.now, output, modifyIndex: index };
     tables.checks.put(check);
@@ -82,6 +82,22 @@ export function endSession(tables: Tables, index: LogIndex, id: string, locksMax
     releaseLocks(tables, index, session, held.slice(0, locksMax));
     return false;
   }
+
+  // Sessions can depend on each other in a chain that is too long for recursion. The stack keeps
+  // the order depth-first, because all releases must record the same sequence of changes.
+  const pending = removeSession(tables, index, session, held).reverse();
+  while (pending.length > 0) {
+    const dependent = findSession(tables, pending.pop() as string);
+    if (dependent === undefined) continue;
+
+    const locks = tables.kv.heldBy(dependent.id, Number.POSITIVE_INFINITY);
+    for (const next of removeSession(tables, index, dependent, locks).reverse()) pending.push(next);
+  }
+  return true;
+}
+
+/** Returns the IDs of the sessions that must end too, because one of their checks has failed. */
+function removeSession(tables: Tables, index: LogIndex, session: SessionRecord, held: readonly string[]): string[] {
   tables.sessions.delete(idKey(session.id));
   tables.note({ kind: "session", before: session, after: undefined });
   for (const checkId of sessionCheckIds(session))
@@ -89,9 +105,13 @@ export function endSession(tables: Tables, index: LogIndex, id: string, locksMax
   markSession(tables, session, index);
   releaseLocks(tables, index, session, held);
   for (const query of tables.preparedQueries.by("session", idKey(session.id))) deletePreparedQuery(tables, index, query.id);
-  for (const check of setSessionChecks(tables, index, session, "critical", `Session '${session.id}' is invalid`))
-    endSessionsOfCheck(tables, index, check.node, check.checkId);
-  return true;
+
+  const failed = setSessionChecks(tables, index, session, "critical", `Session '${session.id}' is invalid`);
+  return failed.flatMap((check) => sessionIdsOfCheck(tables, check.node, check.checkId));
+}
+
+function sessionIdsOfCheck(tables: Tables, node: string, checkId: string): string[] {
+  return tables.sessionChecks.rows(caseInsensitiveKey(node), caseInsensitiveKey(checkId)).map((row) => row.session);
 }
 
 function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, held: readonly string[]): void {
@@ -105,8 +125,7 @@ function releaseLocks(tables: Tables, index: LogIndex, session: SessionRecord, h
 
 /** Ends the sessions that depend on this check. */
 export function endSessionsOfCheck(tables: Tables, index: LogIndex, node: string, checkId: string): void {
-  for (const row of tables.sessionChecks.rows(caseInsensitiveKey(node), caseInsensitiveKey(checkId)))
-    endSession(tables, index, row.session);
+  for (const id of sessionIdsOfCheck(tables, node, checkId)) endSession(tables, index, id);
 }
 
 export function endSessionsOfNode(tables: Tables, index: LogIndex, node: string): void {

@@ -60,13 +60,17 @@ export class Tables {
     },
     (before, after) => this.serviceNames.update(before, after),
   );
-  readonly checks: Table<CheckRecord, "service" | "status" | "instance"> = new Table(
+  readonly checks: Table<CheckRecord, "service" | "status" | "instance" | "sessionName"> = new Table(
     this.journal,
     (check) => caseInsensitiveKey(check.node, check.checkId),
     {
       service: (check) => (check.serviceName === "" ? undefined : caseInsensitiveKey(check.serviceName)),
       status: (check) => check.status,
       instance: (check) => caseInsensitiveKey(check.node, check.serviceId),
+      sessionName: ({ type, node, definition }) => {
+        const name = type === "session" ? definition["SessionName"] : undefined;
+        return typeof name === "string" ? caseInsensitiveKey(node, name) : undefined;
+      },
     },
   );
   readonly sessions: Table<SessionRecord, "node"> = new Table(this.journal, (session) => idKey(session.id), {

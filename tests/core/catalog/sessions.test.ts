@@ -29,13 +29,44 @@ describe("sessions in the catalog", () => {
     const { catalog, apply, create } = withNode();
     const check = (type: string, SessionName: string) =>
       checkFields(`${type} ${SessionName}`, { type, status: "warning", definition: { SessionName } });
-    apply(registration("n1", { checks: [check("session", "a"), check("ttl", "a")] }));
+    apply(
+      registration("n1", { checks: [check("session", "a"), check("ttl", "a"), { ...check("session", "A"), checkId: "upper" }] }),
+    );
     const outputs = () =>
       catalog.evaluate<"nodeChecks">({ kind: "nodeChecks", node: "n1" }).result.flatMap(({ output }) => output || []);
     create(1, { name: "a" });
     assert.deepEqual(outputs(), [`Session '${id}' in force`]);
     apply({ kind: "sessionDestroy", id, now: 0 });
     assert.deepEqual(outputs(), [`Session '${id}' is invalid`]);
+  });
+
+  /** Session 0 has the ID `id`. Session `n + 1` depends on a check of session `parents[n]`. */
+  function withDependentSessions(parents: readonly number[]) {
+    const { catalog, apply, create } = withNode();
+    create(1, { name: "0" });
+    for (const [at, parent] of parents.entries()) {
+      const name = String(at + 1);
+      const check = checkFields(name, { type: "session", status: "passing", definition: { SessionName: String(parent) } });
+      apply(registration("n1", { checks: [check] }));
+      create(1, { id: `ffffffff-0000-0000-0000-${name.padStart(12, "0")}`, name, nodeChecks: [name] });
+    }
+    assert.equal(catalog.evaluate({ kind: "sessions" }).result.length, parents.length + 1);
+    return { catalog, apply };
+  }
+
+  it("destroying a session invalidates a chain of 8,000 dependent sessions without a stack overflow", () => {
+    const { catalog, apply } = withDependentSessions(Array.from({ length: 8000 }, (_, at) => at));
+    apply({ kind: "sessionDestroy", id, now: 0 });
+    assert.deepEqual(catalog.evaluate({ kind: "sessions" }).result, []);
+  });
+
+  it("dependent sessions are invalidated depth-first, in the order of their checks", () => {
+    const { catalog, apply } = withDependentSessions([0, 0, 1, 1]);
+    apply({ kind: "sessionDestroy", id, now: 0 });
+
+    const changes = catalog.evaluate<"changes">({ kind: "changes" }).result;
+    const ended = changes.flatMap((change) => (change.kind === "session" ? (change.before?.name ?? []) : []));
+    assert.deepEqual(ended, ["0", "1", "3", "4", "2"]);
   });
 
   it("a session with four locks ends with the second command that may release two", () => {
