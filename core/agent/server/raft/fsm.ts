@@ -91,7 +91,6 @@ export class StateMachine implements SnapshottableFsm {
       }
 
       const { command, result } = this.#applyEntry(entry, entry.index >= awaitedFrom);
-      for (const listener of this.#listeners) listener(command, result);
       const now = this.#clock.monotonic();
       this.#metrics.onApplied(command, begun, now);
       begun = now;
@@ -111,7 +110,9 @@ export class StateMachine implements SnapshottableFsm {
   #applyEntry(entry: LogEntry, isAwaited: boolean): { readonly command: Command; readonly result: CommandResult } {
     try {
       const command = decodeCommand(entry.data);
-      return { command, result: this.catalog.apply(entry.index, command, isAwaited) };
+      const result = this.catalog.apply(entry.index, command, isAwaited);
+      for (const listener of this.#listeners) listener(command, result);
+      return { command, result };
     } catch (cause) {
       this.catalog.markInconsistent();
       throw failedEntryError(entry, cause);

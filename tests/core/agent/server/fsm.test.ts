@@ -88,6 +88,13 @@ describe("an entry that cannot be applied", () => {
       assert.throws(() => withKeys([]).state.apply([before, entry, after], 0), { message: /^(?!.*secret).*at index 2 \(ID 2-/ });
   });
 
+  it("StateMachine.apply names the index of an entry at which a listener throws, and saves no snapshot", () => {
+    const { state } = withKeys([]);
+    state.onApplied(() => assert.fail("a bug"));
+    assert.throws(() => state.apply([before], 0), { message: /at index 1 \(ID 1-.*a bug/ });
+    assert.throws(() => state.capture(), { code: "closed" });
+  });
+
   it("a catalog refuses all snapshots after an entry has failed", () => {
     const { state, catalog } = withKeys([]);
     assert.throws(() => state.apply([bad], 0));
