@@ -600,8 +600,9 @@ function keyOfCheck({ check }: LocalCheck): string {
   return checkKey(check.checkId);
 }
 
-/** True if the catalog has refused one command. Without a server, all others would fail too. */
+/** True if one command was invalid or refused. Without a server, all others would fail too. */
 function isRejection(error: unknown): error is AgentError {
+  if (hasErrorCode(error, "bad-request")) return true;
   return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServersMessage;
 }
 

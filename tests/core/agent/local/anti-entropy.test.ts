@@ -3,6 +3,7 @@ import { checkKey, LocalState, serviceKey } from "../../../../core/agent/local/l
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/model/records.ts";
+import { requireValidCommand } from "../../../../core/catalog/model/validate-command.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -46,6 +47,7 @@ class FakeCatalog {
   async write(command: Command): Promise<CommandResult> {
     if (this.delay) await this.delay();
     if (this.broken) throw new Error("No cluster leader");
+    requireValidCommand(command);
     if (command.kind === "register" && command.service?.id === this.refused && this.refused !== "")
       return { kind: "rejected", message: "Invalid service address" };
     const indexes = { createIndex: 1, modifyIndex: 1 };
@@ -312,6 +314,17 @@ describe("anti-entropy", () => {
     await settle();
     assert.deepEqual([...catalog.services.keys()], ["first", "last"]);
     assert.ok(catalog.checks.has("disk"));
+  });
+
+  it("anti-entropy syncs other services and checks when some fail validation", async () => {
+    const { state, catalog } = await running();
+    state.setService(service("bad", { tags: ["\ud800"] }), "");
+    state.setService(service("good"), "");
+    state.setCheck(check("bad", { notes: "\ud800" }), "");
+    state.setCheck(check("good"), "");
+    await settle();
+    assert.deepEqual([...catalog.services.keys()], ["good"]);
+    assert.deepEqual([...catalog.checks.keys()], ["good"]);
   });
 
   it("anti-entropy writes nothing for registrations that are removed and re-added while it is paused", async () => {
