@@ -1,12 +1,14 @@
 /** Turns the source text of an HCL string or heredoc into its value. */
+import { toWellFormed } from "../go/text.ts";
 import type { HclToken } from "./scanner.ts";
 
 /**
  * Returns undefined if the text is invalid: a line break outside `${…}`, an unknown escape, or an
- * impossible code point.
+ * impossible code point. Half a surrogate pair becomes U+FFFD, as it does in Go and in JSON.
  */
 export function unquoteHcl(token: HclToken): string | undefined {
-  return token.kind === "HEREDOC" ? heredoc(token.text) : unquote(token.text.slice(1, -1));
+  const value = token.kind === "HEREDOC" ? heredoc(token.text) : unquote(token.text.slice(1, -1));
+  return value === undefined ? undefined : toWellFormed(value);
 }
 
 const escapes: Readonly<Record<string, string>> = {

@@ -100,6 +100,13 @@ describe("defaults", () => {
     assert.deepEqual([autopilot.maxTrailingLogs, autopilot.minQuorum], [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER]);
   });
 
+  it("loadConfig replaces half a surrogate pair in HCL, so that the leader and the node can write their settings", async () => {
+    const source = String.raw`node_meta { a = "\ud800" } kv_history { prefixes = [{ prefix = "\ud800", max_versions = 1 }] }`;
+    const config = await loadConfig(hcl(source), configHost());
+    assert.equal(config.nodeMeta["a"], "\ufffd");
+    assert.equal(config.retention.prefixes[0]?.prefix, "\ufffd");
+  });
+
   it("loadConfig refuses an index without its checksum in raft_skip_entries", async () => {
     await assert.rejects(loadConfig(hcl('raft_skip_entries=["412"]'), configHost()), /cannot have "412". Copy the entry's ID/);
   });
