@@ -35,6 +35,9 @@ import type { Preconditions } from "./rows.ts";
  */
 export const commandDepthMax = 64;
 
+/** The catalog keeps only so many characters of the ID of a restore. */
+export const restoreIdLengthMax = 128;
+
 /**
  * A command whose preconditions no longer hold is `rejected` as outdated. The ACL layer sets them.
  */

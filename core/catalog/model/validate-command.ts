@@ -36,7 +36,7 @@ import { badRequest } from "../../types/errors.ts";
 import type { TaggedAclRecord } from "./acl-records.ts";
 import type { CaFields } from "./ca-records.ts";
 import type { Leader, Retention } from "./changes.ts";
-import type { BareCommand, BarrierCommand, Command, KvOp, TxnOp } from "./commands.ts";
+import { type BareCommand, type BarrierCommand, type Command, type KvOp, restoreIdLengthMax, type TxnOp } from "./commands.ts";
 import type { JoinCodeDerivedKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
 import {
   aclShapes,
@@ -217,6 +217,11 @@ const leadership = objectOf<NonNullable<BarrierCommand["leadership"]>>({
   }),
 });
 
+/** The leader could never discard a restore whose ID was cut within a character. */
+const restoreId = refined<string>(text, (id) => {
+  return id.length <= restoreIdLengthMax ? undefined : violation(`must have at most ${restoreIdLengthMax} characters`);
+});
+
 const anyCommand = unionOf<BareCommand, "kind">(
   "kind",
   {
@@ -276,7 +281,7 @@ const anyCommand = unionOf<BareCommand, "kind">(
     caReplace: { ca: recordOf(ca), index: casIndex },
 
     // The state machine checks the rows inside the chunks (snapshot/rows.ts).
-    restoreBegin: { id: text, bytes: optionalUint, onlyIfNew: optionalTrue },
+    restoreBegin: { id: restoreId, bytes: optionalUint, onlyIfNew: optionalTrue },
     restoreChunk: { id: text, at: uint, bytes },
     restoreEnd: { id: text, length: uint, onlyIfNew: optionalTrue },
     restoreDiscard: { id: text },

@@ -16,6 +16,7 @@
  */
 import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
+import { restoreIdLengthMax } from "../model/commands.ts";
 import type { Tables } from "../tables/tables.ts";
 import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } from "./snapshot.ts";
 
@@ -23,7 +24,6 @@ import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } fro
 const restoreBytesMax = 1024 * 1024 * 1024;
 /** The maximum number of bytes in one `restoreChunk`. */
 export const restoreChunkBytesMax = 256 * 1024;
-const idLengthMax = 128;
 
 export class PendingRestore {
   readonly id: string;
@@ -32,7 +32,7 @@ export class PendingRestore {
   #length = 0;
 
   constructor(id: string, emptyTables: Tables, replaced: Tables) {
-    this.id = String(id).slice(0, idLengthMax);
+    this.id = String(id).slice(0, restoreIdLengthMax);
     this.#reader = new SnapshotReader(emptyTables, "untrusted", replaced);
   }
 

@@ -183,6 +183,7 @@ describe("validateCommand", () => {
     [set, "op.value", "secret", "command.op.value must be a Uint8Array"],
     [set, "op.key", "\ud800", "command.op.key must be well-formed Unicode"],
     [set, "now", Number.NaN, "command.now must be a time"],
+    [{ kind: "restoreBegin" }, "id", "x".repeat(129), "command.id must have at most 128 characters"],
     [deregister, "serviceID", "web", "command.serviceID is unknown. The fields are kind, node, serviceId"],
     [register, "service.port", 0.5, "command.service.port must be a 64-bit integer"],
     [register, "service.meta", new Map(), "command.service.meta must be a plain object"],
