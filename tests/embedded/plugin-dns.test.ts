@@ -59,7 +59,7 @@ describe("addDnsZone", () => {
 
     assert.match(statusOf(agent, "duplicate").lastError!.message, /failed in setup.*already been added/);
     assert.match(statusOf(agent, "reserved").lastError!.message, /agent's own domain "consul"/);
-    assert.match(statusOf(agent, "incomplete").lastError!.message, /addDnsZone: zone.resolve is missing/);
+    assert.match(statusOf(agent, "incomplete").lastError!.message, /addDnsZone: zone.resolve is required/);
     assert.deepEqual([await query(agent, "db.acme"), await query(agent, "db.other")], [[], "REFUSED"]);
   });
 

@@ -168,7 +168,7 @@ describe("DNS zones of plugins", () => {
     ["IPv6 in an A record", always("A", "::1"), /IPv4/],
     ["IPv4 in an AAAA record", always("AAAA", "10.0.0.1"), /IPv6/],
     ["a negative TTL", always("A", "10.0.0.1", { ttl: -1 }), /ttl must be/],
-    ["a misspelt field", always("A", "10.0.0.1", { TTL: 1 }), /nearest is "ttl"/],
+    ["a misspelt field", always("A", "10.0.0.1", { TTL: 1 }), /has no "TTL". Its keys are type, name, ttl/],
     ["another class", always("A", "10.0.0.1", { class: "CH" }), /class must be/],
     ["a name outside the zone", always("A", "10.0.0.1", { name: "web.service.consul" }), /within the zone/],
     ["an unsupported type", always("OPT", ""), /type must be one of A, AAAA/],
