@@ -35,6 +35,8 @@ import type { StatusTracker } from "./support/status.ts";
 export const setupTimeout: Millis = 15_000;
 /** How long a request, or the start of the agent, waits for a plugin's `start`. */
 const startWaitMax: Millis = 5000;
+/** How long `stop` waits for a `start` that is still running. */
+const startEndWaitMax: Millis = 1000;
 const stopTimeout: Millis = 3000;
 
 interface PluginInstanceOptions {
@@ -60,7 +62,7 @@ export class PluginInstance implements InternalPlugin {
   #isInSetup = true;
   #hasStarted = false;
   #connection: InProcessClient | undefined;
-  /** Calls the plugin's `stop` once its `start` has settled. Does nothing before that is called. */
+  /** Calls the plugin's `stop`. Does nothing if its `start` was never called. */
   #callStop: () => Promise<unknown> = async () => {};
   #stopped: Promise<void> | undefined;
 
@@ -151,7 +153,11 @@ export class PluginInstance implements InternalPlugin {
     if (this.#stopping.aborted) return;
 
     const starting = Promise.resolve().then(() => lifecycle.start?.());
-    this.#callStop = () => Promise.allSettled([starting]).then(() => lifecycle.stop?.());
+    this.#callStop = async () => {
+      // `stop` should see all that `start` has opened, but `start` may also be waiting for `stop`.
+      await Promise.allSettled([withTimeout(this.#options.clock, startEndWaitMax, starting)]);
+      return lifecycle.stop?.();
+    };
     try {
       await starting;
     } catch (error) {

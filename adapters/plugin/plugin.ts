@@ -61,8 +61,9 @@ export interface PluginLifecycle {
    */
   start?(): unknown;
   /**
-   * Called once after the plugin's tasks, watches and locks have ended, and after `start` has
-   * returned or thrown. `consul` can still read and write. The agent waits at most 3 s.
+   * Called once after the plugin's tasks, watches and locks have ended, even if `start` has failed.
+   * A `start` that is still running gets 1 s to finish first. `consul` can still read and write.
+   * The agent waits at most 3 s.
    */
   stop?(): unknown;
 }

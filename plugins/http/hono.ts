@@ -48,6 +48,7 @@ function matcherOf(middleware: readonly HttpMiddleware[]): (path: string) => boo
 }
 
 interface Api {
+  readonly paths: readonly string[];
   handle(request: DirectRequest): HttpReply | Promise<HttpReply>;
   pathOf(request: DirectRequest): string;
 }
@@ -72,8 +73,9 @@ interface Bindings {
 }
 
 /** Returns `api.handle` inside the middleware. The function never throws or rejects. */
-export function withMiddleware(context: ApiContext, api: Api, middleware: readonly HttpMiddleware[]): Api["handle"] {
-  if (middleware.length === 0) return (request) => api.handle(request);
+export function withMiddleware(context: ApiContext, api: Api, given: readonly HttpMiddleware[]): Api["handle"] {
+  if (given.length === 0) return (request) => api.handle(request);
+  const middleware = given.map(({ path = "*", handler }) => ({ path: patternFor(path, api.paths), handler }));
 
   // Middleware must match the path that the API routes by, or another spelling would get past it.
   const hono = new Hono<{ Bindings: Bindings }>({ getPath: (_, options) => options?.env?.[exchangeKey].path ?? "/" });
@@ -115,6 +117,13 @@ export function withMiddleware(context: ApiContext, api: Api, middleware: readon
     const path = api.pathOf(request);
     return matches(path) ? run({ request, path }).catch((error: unknown) => failed(request, error)) : api.handle(request);
   };
+}
+
+/** To Hono, "/v1/kv/" or "/v1/kv" is one path. Middleware that names a route must cover it. */
+function patternFor(path: string, routePaths: readonly string[]): string {
+  if (path.endsWith("/")) return `${path}*`;
+  const namesPrefixRoute = routePaths.includes(`${path}/`) && !routePaths.includes(path);
+  return namesPrefixRoute ? `${path}/*` : path;
 }
 
 /** `Headers` turns names into lower case, and scripts look for "X-Consul-Index". */

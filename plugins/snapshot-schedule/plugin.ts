@@ -90,11 +90,17 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   return {
     async start() {
       // A wrong path must stop the start, and not show only when this server is elected.
-      await openTarget(context, settings);
+      if (!mayBelongToFailedPlugin(context, settings)) await openTarget(context, settings);
       (await schedule).start();
     },
     stop: async () => (await schedule).stop(),
   };
+}
+
+/** A failed plugin must not keep the server from starting. The schedule reports the error. */
+function mayBelongToFailedPlugin({ agent, extensions }: Context, { scheme }: Settings): boolean {
+  const isServed = scheme === undefined || scheme === "s3" || extensions(snapshotTargets).some((each) => each.scheme === scheme);
+  return !isServed && agent.plugins().some(({ state }) => state === "failed");
 }
 
 async function openTarget(context: Context, settings: Settings): Promise<SnapshotTarget> {

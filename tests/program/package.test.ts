@@ -301,7 +301,7 @@ console.log(typeof createRendezvous);`;
     for (const condition of ["browser", "workerd"])
       it(`the npm package bundles for ${condition} without Node built-in modules`, async () => {
         const stdin = {
-          contents: importing([".", "web", "edge", "plugin", "http", "server", "features", "client", "rendezvous"]),
+          contents: importing([".", "web", "edge", "plugin", "unstable", "features", "client", "rendezvous"]),
           resolveDir: app,
         };
         const { warnings } = await build({ ...bundling, stdin, write: false, platform: "neutral", conditions: [condition] });

@@ -1,5 +1,5 @@
 /** `addMiddleware`: puts Hono middleware in front of the HTTP API. */
-import type { MiddlewareHandler, Next } from "hono";
+import type { Context, MiddlewareHandler, Next } from "hono";
 import { callback, parseFields, type Rules, rule } from "../../../core/types/rules.ts";
 import { httpMiddleware } from "../../../plugins/http/hono.ts";
 import { isResponse, notRunningResponse, requireValidResponse, responseForError } from "../support/responses.ts";
@@ -27,26 +27,28 @@ const middlewareRules: Rules<PluginMiddleware> = {
 export function addMiddleware(scope: PluginScope, given: PluginMiddleware): void {
   const { status } = scope;
   const { path = "*", handler } = parseFields(middlewareRules, ["handler"], given, "addMiddleware: middleware");
+  if (/%[\da-f]{2}/i.test(path)) throw new TypeError(`addMiddleware: write "${path}" without percent-encoding`);
 
   scope.internals.extend(httpMiddleware, {
-    // To Hono, "/v1/kv/" is one path. Middleware with the path of a route must cover that route.
-    path: path.endsWith("/") ? `${path}*` : path,
+    path,
     // Middleware may keep callers out, so it is never skipped, whatever the state of its plugin.
     async handler(c, next) {
       if (status.isRequired && !(await scope.waitUntilStarted())) return notRunningResponse(status);
 
-      const downstream = new Downstream(next);
+      const downstream = new Downstream(c, next);
       try {
-        // `every` of hono/combine passes the context to `next`.
-        const result = await handler(c, (argument?: unknown) => downstream.call(argument === c ? undefined : argument));
-        await downstream.finish();
+        const result = await handler(c, (argument?: unknown) => downstream.call(argument));
         if (isResponse(result)) return requireValidResponse(result);
+
+        if (!c.finalized) await downstream.running;
         if (!c.finalized) throw new TypeError("middleware must return a Response, or await next()");
+        requireValidResponse(c.res);
       } catch (error) {
-        await downstream.finish().catch(() => {}); // the first error says more
         // Hono would otherwise copy the headers of the API's response into the new one.
         c.res = undefined;
         c.res = responseForError(status, "failed in its middleware", error);
+      } finally {
+        downstream.close();
       }
       return undefined;
     },
@@ -55,26 +57,31 @@ export function addMiddleware(scope: PluginScope, given: PluginMiddleware): void
 
 /** Guards Hono's `next` against the habits of Express, which would let a request through. */
 class Downstream {
+  /** The call of `next`, which the middleware may have forgotten to await. */
+  running: Promise<void> | undefined;
+  readonly #context: Context;
   readonly #next: Next;
-  #running: Promise<void> | undefined;
-  #isFinished = false;
+  #isClosed = false;
 
-  constructor(next: Next) {
+  constructor(context: Context, next: Next) {
+    this.#context = context;
     this.#next = next;
   }
 
-  /** Passes the request on at most once, and only while the middleware runs. */
+  /** Passes the request on at most once, and only while it has no response. */
   call(argument: unknown): Promise<void> {
-    if (this.#isFinished) return Promise.resolve();
+    if (this.#isClosed || this.#context.finalized) return Promise.resolve();
 
-    const misuse = () => Promise.reject(new TypeError("next() takes no argument. To reject a request, return a Response"));
-    this.#running ??= argument === undefined ? this.#next() : misuse();
-    this.#running.catch(() => {}); // `finish` reports it, even if the middleware does not await it
-    return this.#running;
+    // `every` of hono/combine passes the context.
+    const isError = argument !== undefined && argument !== null && argument !== this.#context;
+    this.running ??= isError
+      ? Promise.reject(new TypeError("next() takes no argument. To reject a request, return a Response"))
+      : this.#next();
+    this.running.catch(() => {}); // the reader of `running` reports it
+    return this.running;
   }
 
-  async finish(): Promise<void> {
-    this.#isFinished = true;
-    await this.#running;
+  close(): void {
+    this.#isClosed = true;
   }
 }

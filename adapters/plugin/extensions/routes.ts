@@ -149,7 +149,8 @@ async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived
   const isApp = typeof handler !== "function";
   const ended = new AbortController();
   const request = toWebRequest(arrived, isApp ? pathBelow : arrived.path, () => readBody(arrived), ended.signal);
-  Object.defineProperty(request, "json", { value: () => readJson(request) });
+  const json = () => readJson(request).catch((error: unknown) => Promise.reject(scope.status.claim(error)));
+  Object.defineProperty(request, "json", { value: json });
   const end = abortWith(anyCancel(arrived.cancel, scope.stopping), ended);
   const context = createRouteContext(scope, arrived, ended.signal);
   const reason = `failed in the route ${path}`;

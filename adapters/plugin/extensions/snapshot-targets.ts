@@ -1,20 +1,32 @@
 /** `addSnapshotTarget`: lets the snapshot schedule store its files through a plugin. */
 import { type SnapshotTarget, type SnapshotTargetProvider, snapshotTargets } from "../../../core/plugin/server.ts";
-import { messageOf, rejected } from "../../../core/types/errors.ts";
-import { callback } from "../../../core/types/rules.ts";
+import { AgentError, messageOf, rejected } from "../../../core/types/errors.ts";
+import { callback, listOf, rule, string, typeOf } from "../../../core/types/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
+import { describeThrown } from "../support/status.ts";
 
+const bytes = rule<Uint8Array>("a Uint8Array", (chunk) => typeOf(chunk) === "Uint8Array");
 const reason = "failed in a snapshot target";
 
 export function addSnapshotTarget(scope: PluginScope, provider: SnapshotTargetProvider): void {
   snapshotTargets.check?.(provider);
-  scope.internals.extend(snapshotTargets, { scheme: provider.scheme, open: (path) => guardTarget(scope, provider.open(path)) });
+  scope.internals.extend(snapshotTargets, {
+    scheme: provider.scheme,
+    open(path) {
+      try {
+        return guardTarget(scope, provider.open(path));
+      } catch (cause) {
+        const message = `The plugin "${scope.status.name}" rejects snapshot_schedule.path: ${describeThrown(cause)}`;
+        throw new AgentError("config-invalid", { message, cause });
+      }
+    },
+  });
 }
 
 /** The schedule handles a target's errors. This only adds them to the status of the plugin. */
 function guardTarget({ status, waitUntilRunning }: PluginScope, target: SnapshotTarget): SnapshotTarget {
   for (const method of ["list", "write", "read", "remove"] as const)
-    callback(target?.[method], `The method ${method} of the snapshot target of plugin "${status.name}"`);
+    callback(target?.[method], `the method ${method} of its target`);
 
   async function call<Result>(signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
     if (!(await waitUntilRunning())) throw new Error(`the plugin "${status.name}" is not running`);
@@ -29,12 +41,12 @@ function guardTarget({ status, waitUntilRunning }: PluginScope, target: Snapshot
   }
 
   return {
-    list: (prefix, signal) => call(signal, () => target.list(prefix, signal)),
+    list: (prefix, signal) => call(signal, async () => listOf(string)(await target.list(prefix, signal), "the result of list")),
     write: (name, content, signal) => call(signal, () => target.write(name, content, signal)),
     remove: (name, signal) => call(signal, () => target.remove(name, signal)),
     async *read(name, signal) {
       try {
-        yield* target.read(name, signal);
+        for await (const chunk of await target.read(name, signal)) yield bytes(chunk, "each chunk that read yields");
       } catch (error) {
         if (!signal.aborted) status.reportError(reason, error);
         throw error;

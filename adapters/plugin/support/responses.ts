@@ -13,6 +13,7 @@ export function isResponse(value: unknown): value is Response {
 
 /** `Headers` accepts control characters, for which the HTTP server would drop the connection. */
 export function requireValidResponse(response: Response): Response {
+  if (response.status < 200) throw new TypeError(`a response cannot have the status ${response.status}`);
   for (const [name, value] of response.headers)
     if (/[^\t\x20-\x7e\x80-\xff]/.test(value)) throw new TypeError(`the response header ${name} has a control character`);
   return response;

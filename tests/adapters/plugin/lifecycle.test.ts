@@ -157,6 +157,15 @@ describe("the life cycle of a plugin", () => {
     assert.deepEqual(steps, ["started", "stopped"]);
   });
 
+  it("a plugin's stop is also called if its start waits for that", async () => {
+    const stopped = deferred();
+    const agent = await agentWith(() => ({ start: () => stopped.promise, stop: stopped.resolve }), {
+      overrides: skipDelays(5000, 1000),
+    });
+    await agent.stop();
+    assert.equal(statusOf(agent).lastError, undefined);
+  });
+
   it("createAgent rejects if a required plugin fails in setup or start", async () => {
     await assert.rejects(agentWith(fail, { config: required }), /The required plugin "subject" failed in setup: broken/);
     await assert.rejects(
@@ -272,5 +281,32 @@ describe("the background work of a plugin", () => {
     const message = await waitFor(async () => statusOf(agent).lastError?.message ?? "", Boolean);
     assert.ok(message.startsWith(`failed in an auto-join provider: provider=subject: ${agent.joinAddress} `), message);
     assert.doesNotMatch(message, /s3cret/);
+  });
+});
+
+describe("the snapshot target of a plugin", () => {
+  const options = { config: { snapshot_schedule: { path: "own://a" } } };
+
+  it("a server starts although the plugin of its snapshot target has failed, and the schedule reports that", async () => {
+    await using agent = await agentWith(fail, options);
+    await waitFor(
+      () => agent.consul.request<{ LastError: string }>("/v1/operator/snapshot-schedule"),
+      ({ LastError }) => LastError.includes("own://"),
+    );
+  });
+
+  it("a snapshot target that rejects the configured path stops the agent's start, and names its plugin", async () => {
+    const starting = agentWith(
+      ({ addSnapshotTarget }) => addSnapshotTarget({ scheme: "own", open: () => assert.fail("no host") }),
+      options,
+    );
+    await assert.rejects(starting, /The plugin "subject" rejects snapshot_schedule.path: no host/);
+  });
+
+  it("a malformed result of a snapshot target becomes the last error of its plugin", async () => {
+    const open = () => ({ list: async () => [{}], write: fail, read: fail, remove: fail }) as never;
+    await using agent = await agentWith(({ addSnapshotTarget }) => addSnapshotTarget({ scheme: "own", open }), options);
+    const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
+    assert.match(lastError!.message, /^failed in a snapshot target: the result of list\[0\] must be/);
   });
 });

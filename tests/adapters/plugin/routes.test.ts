@@ -1,5 +1,6 @@
 /** The routes and the middleware of plugins, and the permissions with which they act. */
 import { Hono } from "hono";
+import { timeout } from "hono/timeout";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { Client, PluginMiddleware, PluginRoute, RouteContext } from "../../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../../support/acl.ts";
@@ -106,6 +107,7 @@ describe("a plugin's route", () => {
       () => new Response("", { headers: { a: "\x01" } }),
       "the response header a has a control character",
     ],
+    "returns a network error": [() => Response.error(), "a response cannot have the status 0"],
     "returns no Response": [() => ({ a: 1 }) as never, "the handler must return a Response"],
     "is an app that responds with 500": [new Hono().all("*", (c) => c.text("", 500)), "its app responded with the status 500"],
   };
@@ -162,12 +164,36 @@ describe("a plugin's middleware", () => {
     assert.equal(await agent.consul.kv.put("a", "b"), true);
   });
 
-  it("middleware whose path ends in a slash covers all paths below it, like a route", async () => {
+  for (const path of ["/v1/kv/", "/v1/kv"])
+    it(`middleware for "${path}" covers all paths of the route /v1/kv/`, async () => {
+      await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ path, handler: async (c) => c.text("", 401) }));
+      for (const target of ["/v1/kv/", "/v1/kv/a/b"]) assert.equal((await agent.fetch(target)).status, 401);
+      assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
+    });
+
+  it("addMiddleware rejects a percent-encoded path, which would never match", async () => {
     await using agent = await agentWith(({ addMiddleware }) =>
-      addMiddleware({ path: "/v1/kv/", handler: async (c) => c.text("", 401) }),
+      addMiddleware({ path: "/v1/kv/a%20b", handler: (_, next) => next() }),
     );
-    for (const path of ["/v1/kv/", "/v1/kv/a/b"]) assert.equal((await agent.fetch(path)).status, 401);
-    assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
+    assert.match(statusOf(agent).lastError!.message, /without percent-encoding/);
+  });
+
+  it("middleware that has set a response does not pass the request on", async () => {
+    const handler: PluginMiddleware["handler"] = (c, next) => {
+      c.res = c.text("no", 401);
+      return next();
+    };
+    await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ handler }));
+    assert.equal((await agent.fetch("/v1/kv/a", { method: "PUT", body: "b" })).status, 401);
+    assert.equal(await agent.consul.kv.get("a"), undefined);
+  });
+
+  it("Hono's timeout middleware responds without waiting for a route that hangs", async () => {
+    await using agent = await agentWith(({ addMiddleware, addRoute }) => {
+      addRoute({ path: "/v1/own", handler: () => new Promise(() => {}) });
+      addMiddleware({ handler: timeout(1) });
+    });
+    assert.equal((await agent.fetch("/v1/own")).status, 504);
   });
 
   it("middleware that calls next() without await still gets the API's response sent", async () => {
