@@ -50,7 +50,7 @@ describe("the arguments of the client", () => {
     ["Name", /nearest is "name"/, consul.register, { Name: "web" }],
     ["an infinite ttl", /ttl/, consul.register, { name: "web", ttl: Infinity }],
     ["a check with two targets", /check/, consul.register, { name: "web", check: { http, tcp: "a:1", interval: "1s" } }],
-    ["a misspelt option for a server", /nearest is "signals"/, consul.register, { close() {} }, { name: "a", singals: false }],
+    ["a misspelt option for a server", /nearest is "tags"/, consul.register, { close() {} }, { name: "a", tag: [] }],
     ["a misspelt nested option of connect", /consul has no "adress"/, connect, "a", { as: "b", consul: { adress: "c" } }],
     ["swapped arguments of serve", /handler/, serve, "a", {}, work],
     ["a wrong port for serve", /port/, serve, "a", work, { port: "http", consul: offline }],
