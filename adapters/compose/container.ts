@@ -1,5 +1,6 @@
 /**
- * Applies the overrides of an embedded agent. Only this file uses the dependency container.
+ * The composition root: `runConsul` and `createAgent` both get an agent's ports and plugins from
+ * here. Only this file uses the dependency container, and short commands do not load it.
  *
  *   the runtime's ports, the program's plugins ◄── child: the preset's overrides ◄── child: the user's
  *
@@ -9,10 +10,21 @@
 // This must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early.
 import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
+import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
-import type { AgentPlugin } from "./user-plugins.ts";
+import type { AgentPlugin, PreparedPlugins, UserPluginsOptions } from "./user-plugins.ts";
+
+interface AgentParts {
+  readonly runtime: Runtime;
+  /** The built-in plugins, and then the plugin objects of the program. */
+  readonly plugins: readonly AgentPlugin[];
+  /** Built-in plugins that this agent does not run. An override may still name them. */
+  readonly unusedPlugins?: readonly AgentPlugin[] | undefined;
+  /** Later overrides see the results of earlier ones. */
+  readonly overrides?: readonly Override[];
+}
 
 export class AgentContainer {
   /** The ports after all overrides. */
@@ -20,9 +32,12 @@ export class AgentContainer {
   readonly #defaults = container.createChildContainer();
   readonly #scope: DependencyContainer;
   readonly #overridden: readonly string[];
+  readonly #plugins: readonly AgentPlugin[];
+  readonly #unusedPlugins: readonly AgentPlugin[];
 
-  /** Later overrides see the results of earlier ones. */
-  constructor(runtime: Runtime, overrides: readonly Override[] = []) {
+  constructor({ runtime, plugins, unusedPlugins = [], overrides = [] }: AgentParts) {
+    this.#plugins = plugins;
+    this.#unusedPlugins = unusedPlugins;
     for (const [name, port] of Object.entries(runtime)) this.#provide(portInjectionPrefix + name, port);
     this.#scope = overrides.reduce((parent, { token, replace }) => {
       const useFactory = instanceCachingFactory(() => ({ value: replace(resolve(parent, token) as never) }));
@@ -35,30 +50,50 @@ export class AgentContainer {
     ) as unknown as Runtime;
   }
 
-  /**
-   * Returns `plugins` after all overrides. Throws `config-invalid` for the override of a plugin
-   * that is neither among them nor among the `unused` ones.
-   */
-  plugins(plugins: readonly AgentPlugin[], unused: readonly AgentPlugin[] = []): readonly AgentPlugin[] {
-    const names = [...new Set([...plugins, ...unused].map(({ name }) => name))];
-    const unknown = this.#overriddenNames(pluginInjectionPrefix).find((name) => !names.includes(name));
-    if (unknown !== undefined)
-      throw new AgentError("config-invalid", {
-        message: `Cannot override the plugin "${unknown}". There are: ${names.join(", ")}`,
-      });
-    return this.replaced(plugins);
+  /** The built-in plugins after all overrides. They are needed to read the configuration. */
+  builtInPlugins(): readonly AnyPlugin[] {
+    return this.#resolvePlugins(this.#plugins).filter(isInternalPlugin);
   }
 
-  /** Like {@link plugins}, for a list that is not complete yet. */
-  replaced(plugins: readonly AgentPlugin[]): readonly AgentPlugin[] {
-    const overridden = this.#overriddenNames(pluginInjectionPrefix);
-    for (const plugin of plugins) this.#provide(tokens.plugin(plugin.name), plugin);
-    // Two plugins of one name both stay, so that the agent reports them.
-    return plugins.flatMap((plugin) =>
-      overridden.includes(plugin.name)
-        ? ((resolve(this.#scope, tokens.plugin(plugin.name)) as AgentPlugin | undefined) ?? [])
-        : plugin,
-    );
+  /**
+   * Adds the modules that the configuration names, applies the overrides, and gives each plugin its
+   * settings. Rejects with `config-invalid`.
+   */
+  async preparePlugins(options: Omit<UserPluginsOptions, "plugins" | "applyOverrides">): Promise<PreparedPlugins> {
+    const applyOverrides = (plugins: readonly AgentPlugin[]) => {
+      this.#refuseUnknownOverrides(plugins);
+      return this.#resolvePlugins(plugins);
+    };
+
+    // Most agents have only built-in plugins, and need not load the code for the others.
+    const resolved = options.entries.length === 0 ? applyOverrides(this.#plugins) : undefined;
+    if (resolved?.every(isInternalPlugin))
+      return { plugins: resolved, waitForStart: async () => {}, fatalError: new Promise(() => {}) };
+
+    const { preparePlugins } = await import("./user-plugins.ts");
+    return preparePlugins({ ...options, plugins: this.#plugins, applyOverrides });
+  }
+
+  #refuseUnknownOverrides(plugins: readonly AgentPlugin[]): void {
+    const names = [...new Set([...plugins, ...this.#unusedPlugins].map(({ name }) => name))];
+    const unknown = this.#overriddenNames(pluginInjectionPrefix).find((name) => !names.includes(name));
+    if (unknown === undefined) return;
+    throw new AgentError("config-invalid", {
+      message: `Cannot override the plugin "${unknown}". There are: ${names.join(", ")}`,
+    });
+  }
+
+  /** A token stands for the first plugin with its name, and built-in ones come first. */
+  #resolvePlugins(plugins: readonly AgentPlugin[]): readonly AgentPlugin[] {
+    const seen = new Set<string>();
+    return plugins.flatMap((plugin) => {
+      if (seen.has(plugin.name)) return plugin;
+      seen.add(plugin.name);
+
+      const token = tokens.plugin(plugin.name);
+      this.#provide(token, plugin);
+      return (resolve(this.#scope, token) as AgentPlugin | undefined) ?? [];
+    });
   }
 
   /** The container cannot hold `undefined`, so each value is in a box. */

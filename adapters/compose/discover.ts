@@ -6,12 +6,19 @@ import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts
 import { openJoinAddressSource } from "../../plugins/auto-join/source.ts";
 import type { AutoJoinProviders } from "../../plugins/cli/context.ts";
 import { adaptProvider } from "../plugin/extensions/providers.ts";
+import type { Program } from "./program.ts";
 import { createStderrLogger } from "./warnings.ts";
 
-export async function cliDiscovery(runtime: Runtime, entries: readonly PluginEntry[]): Promise<AutoJoinProviders> {
+export async function cliDiscovery(
+  runtime: Runtime,
+  program: Program,
+  entries: readonly PluginEntry[],
+): Promise<AutoJoinProviders> {
   const logger = createStderrLogger(runtime);
   const loaded = entries.length === 0 ? [] : await (await import("./loading/loading.ts")).loadForCommand(entries, runtime);
-  const added = loaded.flatMap(({ providers = [] }) => providers.map((provider) => adaptProvider(provider)));
+  const added = [...program.plugins, ...loaded].flatMap(({ providers = [] }) =>
+    providers.map((provider) => adaptProvider(provider)),
+  );
   return {
     names: providerNames(added),
     provider: (name) => loadProvider(name, added),

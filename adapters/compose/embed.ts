@@ -62,7 +62,7 @@ import type { LoadedModule } from "./loading/loading.ts";
 import { openAgent } from "./open-agent.ts";
 import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
 import { type Override, override, tokens } from "./tokens.ts";
-import { type AgentPlugin, isInternalPlugin, parseAgentPlugin, preparePlugins } from "./user-plugins.ts";
+import { type AgentPlugin, parseAgentPlugin } from "./user-plugins.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
@@ -207,31 +207,27 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     logSink: options.log ?? (() => {}),
     logLevel: options.log === undefined ? "error" : "info",
   });
-  const composition = new AgentContainer(ports, [
-    ...(preset.overrides ?? []),
-    ...(options.overrides ?? []),
-    override(tokens.port("httpServer"), (server) => withInProcessFetch(listen === "none" ? undefined : server)),
-  ]);
-  const runtime = composition.runtime as Runtime & { readonly host: Host; readonly httpServer: InProcessHttpServer };
-  const listed = listedPlugins(preset, options);
-  const { config, others } = await configure(
-    preset,
-    options,
-    listen,
-    runtime,
-    composition.replaced(listed).filter(isInternalPlugin),
-  );
+  const container = new AgentContainer({
+    runtime: ports,
+    plugins: listedPlugins(preset, options),
+    unusedPlugins: preset.socketPlugins,
+    overrides: [
+      ...(preset.overrides ?? []),
+      ...(options.overrides ?? []),
+      override(tokens.port("httpServer"), (server) => withInProcessFetch(listen === "none" ? undefined : server)),
+    ],
+  });
+  const runtime = container.runtime as Runtime & { readonly host: Host; readonly httpServer: InProcessHttpServer };
+  const { config, others } = await configure(preset, options, listen, runtime, container.builtInPlugins());
   if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
 
   const { loadModules = refuseModules } = preset;
   const hasOwnLogger = runtime.logger !== ports.logger;
   const pluginRuntime = options.log !== undefined || hasOwnLogger ? runtime : withStderrLogger(runtime);
-  const prepared = await preparePlugins({
+  const prepared = await container.preparePlugins({
     runtime: pluginRuntime,
-    plugins: listed,
     entries: config.plugins,
     loadModules: (entries, takenNames) => loadModules(entries, pluginRuntime, takenNames),
-    applyOverrides: (plugins) => composition.plugins(plugins, preset.socketPlugins),
   });
 
   let fatal: AgentError | undefined;

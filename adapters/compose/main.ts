@@ -2,20 +2,23 @@
  * The program `consul`, on any runtime. Everything heavy is imported only when it is needed,
  * because most commands only ask an agent something.
  */
+import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { setProcessIdentity } from "../node-api/program.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
+import type { RunConsulOptions } from "./program.ts";
 
 /** Runs the command with which the runtime's host was started, then exits. */
-export async function runConsul(runtime: FullRuntime): Promise<void> {
+export async function runProgram(runtime: FullRuntime, options: RunConsulOptions | undefined): Promise<void> {
   setProcessIdentity("consul", runtime.host.argv);
-  const code = await runCommand(runtime);
+  const code = await runCommand(runtime, options);
   await runtime.host.outputWritten();
   runtime.host.exit(code);
 }
 
 /** Runs the command in the host's arguments, and resolves with its exit code. */
-function runCommand(runtime: FullRuntime): Promise<number> {
+function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined): Promise<number> {
+  const program = async () => (await import("./program.ts")).loadProgram(options);
   return runCommandLine({
     argv: runtime.host.argv,
     host: runtime.host,
@@ -46,13 +49,29 @@ function runCommand(runtime: FullRuntime): Promise<number> {
     crypto: runtime.crypto,
     compression: runtime.compression,
     processes: runtime.processes,
-    builtInPlugins: async () => (await import("./presets.ts")).fullPlugins,
-    checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime),
-    pluginCommands: async (modules, warn) => (await import("./plugin-commands.ts")).loadPluginCommands(runtime, modules, warn),
-    discovery: async (plugins) => (await import("./discover.ts")).cliDiscovery(runtime, plugins),
-    runAgent: async ({ flags }) => {
-      const [{ runAgent }, { fullPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);
-      return runAgent({ runtime, flags, plugins: fullPlugins });
+    ownPluginNames: options?.plugins?.length ? async () => (await program()).plugins.map(({ name }) => name) : undefined,
+    requireFeature: async (feature, user) =>
+      (await import("./left-out.ts")).requireFeature(options?.without ?? [], feature, user),
+    builtInPlugins: async () => (await import("./presets.ts")).loadBuiltInPlugins(options?.without),
+    async checkFeatures(sources) {
+      if (options?.without?.length)
+        await (await import("./validate-plugins.ts")).validateFeatures(sources, runtime, options.without);
+    },
+    checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime, await program()),
+    pluginCommands: async (modules, warn) =>
+      (await import("./plugin-commands.ts")).loadPluginCommands(runtime, await program(), modules, warn),
+    async discovery(entries) {
+      const discover = (globalThis as BuildFlags).PROCONSUL_WITHOUT_AUTO_JOIN ? undefined : await import("./discover.ts");
+      return options?.without?.includes("auto-join") ? undefined : discover?.cliDiscovery(runtime, await program(), entries);
+    },
+    async buildExecutable(request) {
+      const without = (await import("./left-out.ts")).parseWithout(request.without, "-without");
+      return (await import("./build/build.ts")).buildExecutable({ ...request, without });
+    },
+    async runAgent({ flags }) {
+      const { plugins, without } = await program();
+      const [{ runAgent }, { loadBuiltInPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);
+      return runAgent({ runtime, flags, without, plugins: [...(await loadBuiltInPlugins(without)), ...plugins] });
     },
   });
 }

@@ -18,6 +18,7 @@ import { type CommandContext, type CommandFlag, type PluginCommand, parseCommand
 import type { Plugin } from "../plugin/plugin.ts";
 import { describeThrown } from "../plugin/support/status.ts";
 import { loadForCommand } from "./loading/loading.ts";
+import type { Program } from "./program.ts";
 
 const reservedFlags = ["h", "help", "autocomplete-install", "autocomplete-uninstall", ...Object.keys(clientFlags)];
 /** The time that a command has to finish after a signal. */
@@ -31,11 +32,12 @@ const exitCodeBySignal = { SIGINT: 130, SIGTERM: 143, SIGPIPE: 141 } as const;
  */
 export async function loadPluginCommands(
   runtime: Pick<CliContext, "host" | "clock">,
+  program: Program,
   modules: readonly string[],
   warn: (message: string) => void,
 ): Promise<readonly AddedCommand[]> {
   const load = async (names: readonly string[]) => (await loadForCommand(names.map(pluginOfFlag), runtime)).flatMap(commandsOf);
-  const commands = await load(modules);
+  const commands = [...program.plugins.flatMap(commandsOf), ...(await load(modules))];
 
   const paths = (runtime.host.env["CONSUL_CLI_PLUGINS"] ?? "").split(delimiter).filter(Boolean);
   for (const path of paths) {

@@ -4,14 +4,14 @@ import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { AgentError } from "../../core/types/errors.ts";
 
-interface Requirement {
+export interface Requirement {
   readonly plugin: string;
   /** The key of the configuration, for the error message. */
   readonly key: string;
   readonly isSet: (config: AgentConfig) => boolean;
 }
 
-const requirements: readonly Requirement[] = [
+export const requirements: readonly Requirement[] = [
   { plugin: "acl", key: "acl.enabled", isSet: (config) => config.acl.isEnabled },
   { plugin: "connect", key: "auto_encrypt", isSet: ({ autoEncrypt }) => autoEncrypt.tls || autoEncrypt.allowTls },
   { plugin: "connect", key: "connect.enabled", isSet: (config) => config.connect.isEnabled },

@@ -21,7 +21,7 @@ import { network } from "../../core/agent/network.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { sourcesFromFlags } from "../../core/config/flags.ts";
 import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogLevel, Runtime } from "../../core/ports/mod.ts";
 import { utf8 } from "../../core/types/bytes.ts";
@@ -35,9 +35,11 @@ import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
 import { duplicateWindow } from "../shared/stop-events.ts";
 import { banner } from "./banner.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
+import { AgentContainer } from "./container.ts";
+import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
-import type { PreparedPlugins } from "./user-plugins.ts";
+import type { AgentPlugin, PreparedPlugins } from "./user-plugins.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -53,7 +55,9 @@ export interface RunAgentOptions {
     readonly metrics: MetricsReader;
     releaseMemory?(): void;
   };
-  readonly plugins: readonly AnyPlugin[];
+  readonly plugins: readonly AgentPlugin[];
+  /** The built-in features that the program leaves out. Default: none. */
+  readonly without?: readonly Feature[];
   /** The flags as on the command line, in the same order. */
   readonly flags: readonly { readonly name: string; readonly value: string }[];
 }
@@ -77,19 +81,27 @@ function withRemedy(reason: string): string {
     : `${reason}. The agent must read its configuration and keys (chown -R root:GROUP FOLDER; chmod -R g+rX FOLDER), and own its data and log (chown -R USER FOLDER)`;
 }
 
-async function run(options: RunAgentOptions): Promise<number> {
-  const { runtime } = options;
+async function run(given: RunAgentOptions): Promise<number> {
+  const container = new AgentContainer(given);
+  const options = { ...given, runtime: container.runtime as RunAgentOptions["runtime"] };
+  const { runtime, without = [] } = options;
   const { host, logger } = runtime;
   const joinCode = host.env["CONSUL_JOIN_CODE"];
   const print = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
-  const sources = withPluginDefaults(sourcesFromFlags(options.flags), { runtime, plugins: options.plugins, joinCode, print });
-  const config = await loadConfig(sources, host);
+  const defaults = { runtime, plugins: container.builtInPlugins(), joinCode, print };
+  const sources = withFeaturesOff(withPluginDefaults(sourcesFromFlags(options.flags), defaults), without);
+  const readConfig = async (): Promise<AgentConfig> => {
+    const read = await loadConfig(sources, host);
+    requireConfiguredFeatures(read, without);
+    return read;
+  };
+  const config = await readConfig();
   const log = logger.child("agent");
   logger.setLevel(config.logLevel);
   logger.setJson(config.logJson);
   const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
   const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
-  const prepared = config.plugins.length === 0 ? undefined : await loadPlugins(options, config);
+  const prepared = await preparePlugins(container, options, config);
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
   host.stdout("==> Starting Consul agent...\n");
   let failure: string | undefined;
@@ -112,14 +124,14 @@ async function run(options: RunAgentOptions): Promise<number> {
     signals.end(code);
   };
   try {
-    running = await start(options, { prepared, sources, config, createServer, files, states, onEnd });
+    running = await start(options, { prepared, readConfig, sources, config, createServer, files, states, onEnd });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
     return exit(1);
   }
   const agent = running;
-  void prepared?.fatalError.then((error) => {
+  void prepared.fatalError.then((error) => {
     log.log("error", error.message);
     signals.end(1);
   });
@@ -136,15 +148,22 @@ async function run(options: RunAgentOptions): Promise<number> {
   return new Promise<never>(() => {});
 }
 
-/** An agent without plugins of the user does not load this code. */
-async function loadPlugins({ runtime, plugins }: RunAgentOptions, config: AgentConfig): Promise<PreparedPlugins> {
-  const { preparePlugins } = await import("./user-plugins.ts");
-  const { loadForAgent } = await import("./loading/loading.ts");
-  return preparePlugins({
+/** This agent owns its process, so it also catches the errors that plugins leave uncaught. */
+async function preparePlugins(
+  container: AgentContainer,
+  options: RunAgentOptions,
+  config: AgentConfig,
+): Promise<PreparedPlugins> {
+  const { runtime, plugins, without = [] } = options;
+  const hasUserPlugins = config.plugins.length > 0 || !plugins.every(isInternalPlugin);
+  const uncaught = hasUserPlugins ? (await import("./loading/uncaught.ts")).catchUncaught(runtime) : undefined;
+  return container.preparePlugins({
     runtime,
-    plugins,
+    without,
     entries: config.plugins,
-    loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames, ownsProcess: true }),
+    loadModules: async (entries, takenNames) =>
+      (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, takenNames, uncaught }),
+    onPluginObject: (status) => uncaught?.addObject(status),
   });
 }
 
@@ -175,7 +194,8 @@ function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotif
 }
 
 interface Start {
-  readonly prepared: PreparedPlugins | undefined;
+  readonly prepared: PreparedPlugins;
+  readonly readConfig: () => Promise<AgentConfig>;
   readonly sources: ConfigSources;
   readonly config: AgentConfig;
   readonly createServer: AgentDependencies["createServer"];
@@ -184,16 +204,16 @@ interface Start {
   readonly onEnd: (code: number, failure?: string) => void;
 }
 
-async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promise<Agent> {
-  const { prepared, sources, config, createServer, files, states, onEnd } = parts;
+async function start({ runtime }: RunAgentOptions, parts: Start): Promise<Agent> {
+  const { prepared, readConfig, sources, config, createServer, files, states, onEnd } = parts;
   const { host, logger } = runtime;
   const agent = await openAgent({
     runtime,
     config,
-    plugins: prepared?.plugins ?? plugins,
+    plugins: prepared.plugins,
     createServer,
     network,
-    readConfig: () => loadConfig(sources, host),
+    readConfig,
     configFiles: sources.files,
     setLogLevel: (level) => {
       logger.setLevel(level);
@@ -205,7 +225,7 @@ async function start({ runtime, plugins }: RunAgentOptions, parts: Start): Promi
   host.stdout(banner(config, agent.nodeId));
   logger.openGate();
   await agent.start();
-  await prepared?.waitForStart("required").catch(async (error: unknown) => {
+  await prepared.waitForStart("required").catch(async (error: unknown) => {
     await agent.stop();
     throw error;
   });

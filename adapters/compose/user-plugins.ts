@@ -5,7 +5,7 @@
  * an invalid block. A mistake in a plugin's code only disables that plugin, unless it is required.
  */
 import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/config/plugins.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
+import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -14,12 +14,13 @@ import { parsePlugin } from "../plugin/parse.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { applySchema } from "../plugin/support/schema.ts";
 import { describeThrown, StatusTracker } from "../plugin/support/status.ts";
+import { requireFeature } from "./left-out.ts";
 import type { LoadedModule } from "./loading/loading.ts";
 
 /** A plugin of the stable interface, or a built-in feature. */
 export type AgentPlugin = Plugin | AnyPlugin;
 
-interface UserPluginsOptions {
+export interface UserPluginsOptions {
   /** Its logger gets the errors of the plugins. */
   readonly runtime: Runtime;
   /** The built-in features, and the plugin objects that the program has passed in. */
@@ -27,8 +28,12 @@ interface UserPluginsOptions {
   /** The blocks of the configuration. Each names one of those objects, or else a module. */
   readonly entries: readonly PluginEntry[];
   readonly loadModules: (entries: readonly PluginEntry[], takenNames: readonly string[]) => Promise<readonly LoadedModule[]>;
+  /** The built-in features that the program leaves out. */
+  readonly without?: readonly string[];
+  /** Called for each plugin object, before any of its functions runs. */
+  readonly onPluginObject?: (status: StatusTracker) => void;
   /** Replaces or removes plugins after the modules have been loaded. */
-  readonly applyOverrides?: (plugins: readonly AgentPlugin[]) => readonly AgentPlugin[];
+  readonly applyOverrides: (plugins: readonly AgentPlugin[]) => readonly AgentPlugin[];
 }
 
 export interface PreparedPlugins {
@@ -40,10 +45,6 @@ export interface PreparedPlugins {
   readonly fatalError: Promise<AgentError>;
 }
 
-export function isInternalPlugin(plugin: unknown): plugin is AnyPlugin {
-  return Object(plugin).kind === "internal";
-}
-
 /** The rule for an item of the option `plugins`. */
 export function parseAgentPlugin(given: unknown): AgentPlugin {
   return isInternalPlugin(given) ? given : parsePlugin(given);
@@ -51,7 +52,7 @@ export function parseAgentPlugin(given: unknown): AgentPlugin {
 
 /** Rejects with `config-invalid`. */
 export async function preparePlugins(options: UserPluginsOptions): Promise<PreparedPlugins> {
-  const { runtime, entries, applyOverrides = (plugins) => plugins } = options;
+  const { runtime, entries, applyOverrides, without = [] } = options;
   const modules = await loadModules(options);
   const loadedPlugins = modules.flatMap(({ plugin }) => plugin ?? []);
   const plugins = applyOverrides([...options.plugins, ...loadedPlugins]).map(parseAgentPlugin);
@@ -72,10 +73,21 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
     const module = modules.find((each) => each.plugin?.name === name);
     const settings = module?.settings ?? mergePluginSettings(entries.filter((entry) => entry.module === name));
     const status = module?.status ?? new StatusTracker({ name, source: "program" }, runtime);
+    if (module === undefined) options.onPluginObject?.(status);
     status.isRequired = settings.required ?? plugin.required ?? false;
 
     const config = await parseConfig(plugin, settings, runtime);
-    instances.push(new PluginInstance({ plugin, config, token: settings.token ?? "", status, clock: runtime.clock, onFatal }));
+    instances.push(
+      new PluginInstance({
+        plugin,
+        config,
+        token: settings.token ?? "",
+        status,
+        clock: runtime.clock,
+        requireFeature: (feature, user) => requireFeature(without, feature, user),
+        onFatal,
+      }),
+    );
   }
 
   const failedModules = modules.filter(({ plugin }) => plugin === undefined).map(statusOnly);

@@ -1,4 +1,4 @@
-/** `consul validate -load-plugins`. */
+/** The parts of `consul validate` that concern plugins. */
 import { Agent } from "../../core/agent/agent.ts";
 import { PluginCheckTypes } from "../../core/agent/checks/plugin-types.ts";
 import { pluginChecksInFiles } from "../../core/agent/local/definition.ts";
@@ -6,13 +6,16 @@ import { network } from "../../core/agent/network.ts";
 import { createServer } from "../../core/agent/server/server.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { validateCheckType } from "../../core/config/definitions/validate.ts";
+import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import { checkTypes } from "../../core/plugin/check-types.ts";
-import { type Logger, type Runtime, uuid } from "../../core/ports/mod.ts";
+import { type Host, type Logger, type Runtime, uuid } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { memoryStorage } from "../shared/memory.ts";
+import { AgentContainer } from "./container.ts";
+import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 import { loadForAgent } from "./loading/loading.ts";
-import { fullPlugins } from "./presets.ts";
-import { preparePlugins } from "./user-plugins.ts";
+import { loadBuiltInPlugins } from "./presets.ts";
+import type { Program } from "./program.ts";
 
 const silentLogger: Logger = { log() {}, enabled: () => false, child: () => silentLogger };
 
@@ -21,13 +24,15 @@ const silentLogger: Logger = { log() {}, enabled: () => false, child: () => sile
  * in memory. Rejects with `config-invalid` if any plugin fails, whether it is required or not,
  * and if a check has an unknown type or wrong settings.
  */
-export async function validatePlugins(config: AgentConfig, commandRuntime: Runtime): Promise<void> {
+export async function validatePlugins(config: AgentConfig, commandRuntime: Runtime, program: Program): Promise<void> {
   const runtime = { ...commandRuntime, logger: silentLogger };
-  const { plugins } = await preparePlugins({
+  const { without } = program;
+  const container = new AgentContainer({ runtime, plugins: [...(await loadBuiltInPlugins(without)), ...program.plugins] });
+  const { plugins } = await container.preparePlugins({
     runtime,
-    plugins: fullPlugins,
+    without,
     entries: config.plugins,
-    loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames, ownsProcess: false }),
+    loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames }),
   });
 
   const nodeId = uuid(runtime.crypto);
@@ -39,6 +44,15 @@ export async function validatePlugins(config: AgentConfig, commandRuntime: Runti
     throw new AgentError("config-invalid", { message: `plugin "${failed.name}" ${failed.lastError?.message}` });
 
   await validateChecks(agent);
+}
+
+/** Rejects with `config-invalid` if the configuration uses a feature that is left out. */
+export async function validateFeatures(
+  sources: ConfigSources,
+  { host }: { readonly host: Host },
+  without: readonly Feature[],
+): Promise<void> {
+  requireConfiguredFeatures(await loadConfig(withFeaturesOff(sources, without), host), without);
 }
 
 async function validateChecks(agent: Agent): Promise<void> {

@@ -13,14 +13,12 @@ export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export type { NodeHandle } from "../compose/repair.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 
-const parts = { createRuntime, ...embeddedPreset };
-
 /** Starts an agent in this process. Resolves when it is ready. */
-export function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
-  return createEmbeddedAgent(parts, options);
+export async function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
+  return createEmbeddedAgent(await embeddedPreset(createRuntime), options);
 }
 
 /** Starts a cluster in the memory of this process. Resolves when all its members are ready. */
 export async function createCluster(options?: CreateClusterOptions): Promise<ClusterHandle> {
-  return (await import("../compose/cluster/cluster.ts")).createEmbeddedCluster(parts, options);
+  return (await import("../compose/cluster/cluster.ts")).createEmbeddedCluster(await embeddedPreset(createRuntime), options);
 }

@@ -11,6 +11,7 @@
  */
 import { parseOptions } from "../../core/config/arguments.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
+import { isInternalPlugin } from "../../core/plugin/host.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type Duration, duration, listOf, type Rules } from "../../core/types/rules.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
@@ -19,7 +20,7 @@ import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
 import { override, tokens } from "../compose/tokens.ts";
-import { type AgentPlugin, isInternalPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
+import { type AgentPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";

@@ -1,6 +1,5 @@
 /** The program `consul` on Node. */
-import { runConsul } from "../compose/main.ts";
-import { createRuntime } from "./runtime.ts";
+import { runConsul } from "./cli.ts";
 
 // This file is also built as a script, which cannot `await`.
-void runConsul(createRuntime({ gated: true }));
+void runConsul();

@@ -46,6 +46,7 @@ interface PluginInstanceOptions {
   readonly token: string;
   readonly status: StatusTracker;
   readonly clock: Clock;
+  readonly requireFeature: PluginScope["requireFeature"];
   /** Called if the plugin is required and its `start` fails. The agent must then stop. */
   readonly onFatal: (error: AgentError) => void;
 }
@@ -92,6 +93,7 @@ export class PluginInstance implements InternalPlugin {
       internals,
       status,
       stopping: this.#stopping,
+      requireFeature: this.#options.requireFeature,
       waitUntilRunning: () => this.waitUntilRunning(),
       waitUntilStarted: () => this.waitUntilRunning().then(() => this.#hasStarted),
     };

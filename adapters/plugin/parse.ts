@@ -1,6 +1,6 @@
 /** Checks the shape of a plugin, which may come from plain JavaScript. */
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule } from "../../core/types/rules.ts";
+import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule, typeOf } from "../../core/types/rules.ts";
 import { parseCommand } from "./extensions/commands.ts";
 import type { Plugin, PluginLifecycle } from "./plugin.ts";
 import { schemaRule } from "./support/schema.ts";
@@ -41,6 +41,12 @@ export function parsePlugin(given: unknown): Plugin {
     throw new TypeError(`${label} must return { start, stop } from its setup, instead of having them itself`);
   parseFields(pluginRules, ["name"], given, label);
   return given as Plugin;
+}
+
+/** Without a default export, the named exports of a module are the members of its plugin. */
+export function exportedPlugin(module: unknown): unknown {
+  const exported = Object(module).default ?? module;
+  return typeOf(exported) === "Module" ? { ...exported } : exported;
 }
 
 /** Checks the result of `setup`. Throws a TypeError. */

@@ -78,6 +78,8 @@ export interface ConfigSources {
    * setting.
    */
   readonly inMemory?: boolean;
+  /** Replaces some of the built-in defaults, and of those of the dev mode. */
+  readonly defaults?: Settings;
   /** Adds defaults that depend on what the sources say, such as those of a join code. */
   readonly defaultsFor?: (given: Settings) => Promise<Settings>;
 }
@@ -132,7 +134,14 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const given = mergeSettings([sources.lists, ...files.map(decode), underKnownNames(sources.scalars), ...fragments.map(decode)]);
   warnings.unshift(...warningsAbout(skipped, given, host));
   const brought = (await sources.defaultsFor?.(given)) ?? (given.get("join_code") ? unredeemed : new Map());
-  const merged = mergeSettings([defaultSettings, sources.devMode ? devSettings : new Map(), brought, given, fixedSettings]);
+  const merged = mergeSettings([
+    defaultSettings,
+    sources.devMode ? devSettings : new Map(),
+    sources.defaults ?? new Map(),
+    brought,
+    given,
+    fixedSettings,
+  ]);
   warnEnterprise(given, warnings);
   const config = buildConfig(merged, {
     host,

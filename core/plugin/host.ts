@@ -18,6 +18,10 @@ import type { ExtensionPoint, InternalContext, InternalPlugin, Lifecycle } from 
 // biome-ignore lint/suspicious/noExplicitAny: a list of plugins holds plugins of every configuration type
 export type AnyPlugin = InternalPlugin<any>;
 
+export function isInternalPlugin(plugin: unknown): plugin is AnyPlugin {
+  return Object(plugin).kind === "internal";
+}
+
 export interface PluginHostOptions extends Pick<InternalContext<unknown>, "rpc" | "server" | "client"> {
   readonly plugins: readonly AnyPlugin[];
   readonly runtime: Runtime;

@@ -1,6 +1,6 @@
 /**
- * Adds the commands of plugins to the command table. Plugins come only from `-plugin` and from
- * CONSUL_CLI_PLUGINS. No directory is searched, because anybody may have put a file there.
+ * Adds the commands of plugins to the command table. Plugins come only from the program itself,
+ * `-plugin` and CONSUL_CLI_PLUGINS. No directory is searched: anybody may have put a file there.
  */
 import type { LoadedCommand } from "./command.ts";
 import { type CommandTable, entries } from "./command-table.ts";
@@ -25,7 +25,8 @@ export async function tableWithPlugins(
   modules: readonly string[],
   warn: (message: string) => void,
 ): Promise<CommandTable> {
-  const hasPlugins = modules.length > 0 || Boolean(context.host.env["CONSUL_CLI_PLUGINS"]);
+  const hasPlugins =
+    context.ownPluginNames !== undefined || modules.length > 0 || Boolean(context.host.env["CONSUL_CLI_PLUGINS"]);
   if (!hasPlugins || context.pluginCommands === undefined) return entries;
 
   const table = new Map(entries);

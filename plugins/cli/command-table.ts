@@ -40,7 +40,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
   { title: "Services and data", commands: ["catalog", "services", "checks", "kv", "lock", "watch", "event", "exec"] },
   { title: "Connect", commands: ["connect", "intention", "config", "peering", "resource"] },
   { title: "Security", commands: ["acl", "login", "logout", "keygen", "keyring", "tls"] },
-  { title: "Other", commands: ["plugin", "version", "help"] },
+  { title: "Other", commands: ["plugin", "build", "version", "help"] },
 ];
 
 const load = (module: Promise<{ readonly command: LoadedCommand }>): Promise<LoadedCommand> =>
@@ -119,6 +119,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
     () => load(import("./commands/acl-translate-rules.ts")),
   ],
   ["agent", "Run an agent, server or client", () => load(import("./commands/agent.ts"))],
+  ["build", "Build an executable with your own plugins", () => load(import("./commands/build.ts"))],
   ["catalog", "Nodes, services and datacenters the servers know", "group"],
   ["catalog datacenters", "List datacenters", catalog("datacenters")],
   ["catalog nodes", "List nodes", catalog("nodes")],

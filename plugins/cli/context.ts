@@ -6,6 +6,7 @@
 import type { ArchiveMeta } from "../../core/archive/format.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
 import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
@@ -52,12 +53,33 @@ export interface CliContext {
    * `config-invalid` before anything starts if the configuration is invalid.
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
-  /** Loads the providers for `consul discover` and `consul join`. */
-  readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders>;
+  /** Loads the providers for `consul discover` and `consul join`. Undefined if there are none. */
+  readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders | undefined>;
   /** The plugins of `consul agent`. Some have a section of the configuration. */
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Imports the plugins of a configuration and sets them up. Rejects with `config-invalid`. */
   readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
+  /** The names of the user's plugins that are a part of this program. Absent if there are none. */
+  readonly ownPluginNames?: (() => Promise<readonly string[]>) | undefined;
+  /** Rejects if this program is built without the feature. `user` is the subject of the message. */
+  readonly requireFeature?: (feature: string, user: string) => Promise<void>;
+  /** Rejects if a configuration uses a feature that this program is built without. */
+  readonly checkFeatures?: (sources: ConfigSources) => Promise<void>;
+  /** For `consul build`. Resolves with the path of the executable. */
+  readonly buildExecutable?: (request: BuildRequest) => Promise<string>;
+}
+
+export interface BuildRequest {
+  /** Paths or names of packages, which are resolved from the working directory. */
+  readonly plugins: readonly string[];
+  readonly without: readonly string[];
+  /** Default: this machine. */
+  readonly target?: string | undefined;
+  /** Default: "consul", or "consul.exe" for Windows. */
+  readonly output?: string | undefined;
+  /** Whether to compile to machine code instead of bytecode. */
+  readonly aot: boolean;
+  readonly onProgress: (step: string) => void;
 }
 
 /** Access to the data directory of a stopped server, beyond what `Host` offers. */

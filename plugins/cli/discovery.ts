@@ -9,12 +9,15 @@ export const pluginFlags = {
   plugin: listFlag("A plugin with a provider: a JavaScript or TypeScript file, or an installed package.", "file"),
 } as const;
 
-export function loadAutoJoinProviders({
+export async function loadAutoJoinProviders({
   context,
   flags,
 }: Pick<Call<typeof pluginFlags>, "context" | "flags">): Promise<AutoJoinProviders> {
-  if (context.discovery === undefined) throw new CommandError("This runtime has no auto-join providers. Give addresses instead.");
-  return orFail("Error loading plugins", context.discovery(flags.plugin.map(pluginOfFlag)));
+  await context.requireFeature?.("auto-join", "A provider");
+  const providers =
+    context.discovery && (await orFail("Error loading plugins", context.discovery(flags.plugin.map(pluginOfFlag))));
+  if (providers === undefined) throw new CommandError("This runtime has no auto-join providers. Give addresses instead.");
+  return providers;
 }
 
 /** Puts an entry together that the shell has split, and restores the quotes that it has removed. */

@@ -2,6 +2,8 @@
  * The web UI's page for any HTTP server that also answers under /v1/, and the rules by which it
  * rates a cluster. Neither needs an agent.
  */
+import type { BuildFlags } from "../../core/types/build-flags.ts";
+import { assert } from "../../core/types/errors.ts";
 import type { PageConfig } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
 
@@ -19,5 +21,9 @@ export { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics, memo
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageConfig = () => ({})): PageRoute {
-  return pageRoute(path, async (request) => (await import("./built-in.ts")).serveBundledUi(request, path, facts()));
+  return pageRoute(path, async (request) => {
+    const builtIn = (globalThis as BuildFlags).PROCONSUL_WITHOUT_UI ? undefined : await import("./built-in.ts");
+    assert(builtIn !== undefined, "a program without the web UI does not serve it");
+    return builtIn.serveBundledUi(request, path, facts());
+  });
 }

@@ -27,11 +27,12 @@ function addBanner(file) {
   writeFileSync(`${file}.map`, JSON.stringify({ ...map, sourcesContent, mappings: ";".repeat(lines.length) + map.mappings }));
 }
 
-const entryPoints = {};
+const entryPoints = { build: "adapters/compose/build/release.ts", "build-check": "adapters/bun/build-check.ts" };
 for (const runtime of ["node", "bun", "deno"]) {
   for (const [name, file] of [
     ["consul", "main"],
     ["embed", "embed"],
+    ["cli", "cli"],
   ]) {
     const source = `adapters/${runtime}/${file}.ts`;
     if (existsSync(source)) entryPoints[`${name}-${runtime}`] = source;

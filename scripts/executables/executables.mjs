@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { ownTarget, programName, targets } from "../../adapters/compose/build/targets.mjs";
 import { withLock } from "../setup/lock.mjs";
 import { installPackages } from "../setup/packages.mjs";
 import { filesBelow, root, thisRuntime } from "../setup/process.mjs";
@@ -12,7 +13,6 @@ import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { buildWithBun } from "./bun.mjs";
 import { buildWithDeno } from "./deno.mjs";
 import { buildWithNode } from "./node.mjs";
-import { ownTarget, programName, targets } from "./targets.mjs";
 
 const usage = `usage: scripts/executable [bun|node|deno|all] [--target TARGET ...]
 
@@ -30,14 +30,14 @@ function wanted({ values, positionals }) {
   if (requested !== undefined && requested !== "all" && !Object.hasOwn(builders, requested))
     throw new Error(`"${requested}" is no runtime; choose ${Object.keys(builders).join(", ")} or all`);
   const named = [...values.target, ...positionals].flatMap((target) => (target === "all" ? targets : target));
-  const choice = requested ?? (named.every((target) => target === ownTarget) ? thisRuntime : "bun");
+  const choice = requested ?? (named.every((target) => target === ownTarget()) ? thisRuntime : "bun");
   for (const target of named) {
     if (!targets.includes(target)) throw new Error(`"${target}" is no target; choose ${targets.join(", ")} or all`);
-    if (target !== ownTarget && choice !== "bun" && choice !== "all")
-      throw new Error(`${choice} builds only for this machine (${ownTarget}); use bun for ${target}`);
+    if (target !== ownTarget() && choice !== "bun" && choice !== "all")
+      throw new Error(`${choice} builds only for this machine (${ownTarget()}); use bun for ${target}`);
   }
-  const pairs = (runtime) => (named.length > 0 ? named : [ownTarget]).map((target) => [runtime, target]);
-  return choice === "all" ? [...pairs("bun"), ["node", ownTarget]] : pairs(choice);
+  const pairs = (runtime) => (named.length > 0 ? named : [ownTarget()]).map((target) => [runtime, target]);
+  return choice === "all" ? [...pairs("bun"), ["node", ownTarget()]] : pairs(choice);
 }
 
 function isCurrent(file) {

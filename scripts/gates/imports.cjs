@@ -50,7 +50,9 @@ module.exports = {
     rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
     rule(
       "runtimes know only ports",
-      { path: "^adapters/(?!compose/|plugin/|edge/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|embed\\.ts)" },
+      {
+        path: "^adapters/(?!compose/|plugin/|edge/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
+      },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),

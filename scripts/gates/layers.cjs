@@ -73,7 +73,7 @@ const layers = {
     ["adapters/plugin"],
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
-    ["adapters/compose/loading", "adapters/client/node-http"],
+    ["adapters/compose/loading", "adapters/compose/build", "adapters/client/node-http"],
     ["adapters/compose", "adapters/client/integrations"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],

@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { verifySignature } from "../executables/code-signature.mjs";
-import { targets } from "../executables/targets.mjs";
+import { targets } from "../../adapters/compose/build/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "../gates/version.mjs";
 import { root, run } from "../setup/process.mjs";
 import { runScript, runtimePath } from "../setup/runtimes.mjs";
@@ -36,8 +36,9 @@ async function requirePinnedBun() {
 }
 
 /** Linux with glibc gets the packages for servers. Other systems get the executable alone. */
-function buildForTarget(target, { folder, name }) {
+async function buildForTarget(target, { folder, name }) {
   const executable = run("scripts/executable", ["bun", "--target", target]).trim();
+  const { verifySignature } = await import(pathToFileURL(join(root, "dist/build.mjs")).href);
   if (target.startsWith("darwin")) verifySignature(readFileSync(executable));
   if (/^linux-\w+$/.test(target)) return run("scripts/server-package", ["--executable", executable, folder]);
   archive(join(folder, `${name}-${target.replace("x64", "amd64")}.tar.gz`), name, (top) => {
@@ -89,7 +90,7 @@ await runScript("release", async () => {
   ];
   for (const [title, build] of steps) {
     console.error(`release: building ${title}...`);
-    build();
+    await build();
   }
   // This file comes last, so a folder without it is no whole release.
   writeFileSync(join(folder, "SHA256SUMS"), checksums(folder));

@@ -2,14 +2,23 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { TestContext } from "node:test";
 import { eventually, startPeer } from "../interop/peers.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf, Page } from "../support/listings.ts";
 import { ownPortRange } from "../support/port-range.ts";
-import { missingProgram, needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
+import {
+  consulPath,
+  missingProgram,
+  needsDig,
+  RunningAgent,
+  root,
+  run,
+  runtimeProgram,
+  temporaryFolder,
+} from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { bundleWorker, deploy } from "../targets/edge/deployment.ts";
 
@@ -117,6 +126,18 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     });
     test.after(() => agent.stop());
     assert.match((await agent.consul(["members"])).stdout, /^listed .* alive +server/m);
+  });
+
+  it("the README's `consul build` compiles its discovery plugin into an executable", async (test) => {
+    const port = await serveJson(test, [{ address: "10.0.0.1" }]);
+    const cwd = temporaryFolder();
+    writeFileSync(join(cwd, "inventory.mjs"), listing("async discover"));
+    const args = listing("npx consul build").trim().split(" ").slice(2);
+    const env = { PATH: `${dirname(runtimeProgram("bun"))}:${process.env["PATH"]}` };
+    const built = await run(consulPath, args, { cwd, env });
+    assert.equal(built.code, 0, built.stderr);
+    const { stdout } = await run(join(cwd, "consul"), ["discover", "provider=inventory", `url=http://127.0.0.1:${port}/`]);
+    assert.equal(stdout, "10.0.0.1\n");
   });
 
   it("the README's embedding example prints the output given in its comment", async () => {

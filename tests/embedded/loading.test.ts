@@ -30,7 +30,7 @@ function folderWith(files: Readonly<Record<string, string>>) {
       write(name, text);
       const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [at(name)] }, real.host);
       await loadForCommand(plugins, runtime);
-      const modules = await loadForAgent(plugins, { runtime, takenNames: [], ownsProcess: false });
+      const modules = await loadForAgent(plugins, { runtime, takenNames: [] });
       return modules.map(({ settings }) => settings.config);
     },
     [Symbol.asyncDispose]: async () => rmSync(folder, { recursive: true }),

@@ -207,10 +207,7 @@ function readTotals(text: string): readonly string[] {
 /** Every name that our agent requests when it starts, whether or not there is anything to count. */
 async function registeredNames(): Promise<ReadonlySet<string>> {
   const metrics = new CountedMetrics();
-  const agent = await createEmbeddedAgent({
-    createRuntime: (options) => ({ ...createRuntime(options), metrics }),
-    ...embeddedPreset,
-  });
+  const agent = await createEmbeddedAgent(await embeddedPreset((options) => ({ ...createRuntime(options), metrics })));
   await agent.stop();
   await failedCall(metrics);
   return new Set([...metrics.told.keys()].map((shown) => shown.replace(" ", " consul.").trimEnd()));

@@ -3,17 +3,7 @@
  * types, without any other files of this project.
  */
 import { execFileSync } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  unlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
@@ -23,6 +13,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { startMesh } from "../support/mesh.ts";
+import { installPackage } from "../support/packed.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
@@ -49,14 +40,7 @@ describe("the npm package", () => {
   const start = ([command, ...args]: Words, ...more: readonly string[]): Promise<Finished> =>
     run(command, [...args, ...more], { cwd: app });
 
-  before(() => {
-    const folder = join(app, "packed");
-    mkdirSync(folder);
-    const file = execFileSync(join(root, "scripts/package"), [folder], { encoding: "utf8" }).trim();
-    writeFileSync(join(app, "package.json"), JSON.stringify({ name: "app", type: "module" }));
-    // The installation works offline because the package has only optional dependencies.
-    execFileSync("npm", ["install", "--offline", "--no-audit", "--no-fund", file], { cwd: app, stdio: "pipe" });
-  });
+  before(() => installPackage(app));
   after(() => rmSync(app, { recursive: true, force: true }));
 
   it("the npm package installs a working `consul` command", async () => {

@@ -2,7 +2,6 @@
  * The examples of plugins, as the npm package has them, in agents of that package. ACLs deny by
  * default, and each plugin has a token with only the permissions that its comment names.
  */
-import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -13,6 +12,7 @@ import { after, before } from "node:test";
 import { type Client, createClient } from "../../adapters/client/client.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { installPackage } from "../support/packed.ts";
 import { needsDig, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 import { needsRedis, startRedis } from "../support/redis.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -24,11 +24,8 @@ const command = join(app, "consul");
 const apiKey = "a long random secret";
 const manager = { "X-Consul-Token": managementSecret };
 
-function installPackage(): void {
-  const tarball = execFileSync(join(root, "scripts/package"), [temporaryFolder()], { encoding: "utf8" }).trim();
-  writeFileSync(join(app, "package.json"), "{}");
-  execFileSync("npm", ["install", "--offline", "--no-audit", "--no-fund", tarball], { cwd: app, stdio: "pipe" });
-
+function installCommand(): void {
+  installPackage(app);
   const flags = { node: "", bun: "--bun", deno: "run -A" }[runtime];
   const script = `#!/bin/sh\nexec "${runtimeProgram(runtime)}" ${flags} "${app}/node_modules/.bin/consul" "$@"\n`;
   writeFileSync(command, script, { mode: 0o755 });
@@ -63,7 +60,7 @@ describe("the examples of plugins in the npm package", () => {
   const valueAt = (key: string) => waitFor(async () => (await consul.kv.get(key))?.text, Boolean);
 
   before(async () => {
-    installPackage();
+    installCommand();
     await once(webhook.listen(0, "127.0.0.1"), "listening");
     const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`;
     const onAllAgents = { "webhook.ts": { token: webhookToken, config: { service: "web", url } } };

@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
+import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 
 const unneeded = [
   "core/raft/raft.ts",
@@ -14,7 +14,7 @@ const unneeded = [
   "core/catalog/apply/txn.ts",
   "core/archive/verify.ts",
   "plugins/ui/bundle.ts",
-  "adapters/compose/container.ts",
+  "adapters/plugin/instance.ts",
 ];
 
 /** Copies the build without the chunks that contain one of `sources`, and returns its command. */
@@ -50,5 +50,13 @@ describe("the code of a client agent", () => {
     assert.equal((await client.request("GET", "/v1/kv/a?raw")).body, "1");
     await client.stop();
     await server.stop();
+  });
+
+  it("a short command runs without the chunks of the container and of the agent", async (test) => {
+    const agent = await RunningAgent.start();
+    test.after(() => agent.stop());
+    const command = buildWithout(["adapters/compose/container.ts", "core/agent/agent.ts"]);
+    const { code, stderr } = await run(command, ["members", `-http-addr=127.0.0.1:${agent.ports.http}`]);
+    assert.equal(code, 0, stderr);
   });
 });

@@ -2,13 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { signAdHoc, verifySignature } from "../../adapters/compose/build/code-signature.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { missingProgram, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { missingProgram, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 describe("the code signature", () => {
   for (const target of ["darwin-x64", "darwin-arm64"])
     it(`verifySignature accepts the executable for ${target}, and rejects damaged copies`, async () => {
-      const { signAdHoc, verifySignature } = await import(join(root, "scripts/executables/code-signature.mjs"));
       const built = await run(join(root, "scripts/executable"), ["bun", "--target", target]);
       assert.equal(built.code, 0, built.stderr);
       const file = readFileSync(built.stdout.trim());

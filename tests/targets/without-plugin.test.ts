@@ -69,7 +69,9 @@ function remove(plugin: string): void {
     const text = readFileSync(join(copy, list), "utf8");
     const imports = text.matchAll(new RegExp(`^import \\{(.*)\\} from ".*/plugins/${plugin}/`, "gm"));
     const names = [...imports].flatMap(([, names = ""]) => names.match(/\w+/g) ?? []);
-    const kept = text.split("\n").filter((line) => !line.split(/\W+/).some((word) => names.includes(word)));
+    const mentionsPlugin = (line: string) =>
+      line.includes(`/plugins/${plugin}/`) || line.split(/\W+/).some((word) => names.includes(word));
+    const kept = text.split("\n").filter((line) => !mentionsPlugin(line));
     writeFileSync(join(copy, list), kept.join("\n"));
   }
 }

@@ -15,7 +15,7 @@ import type { Plugin } from "../../plugin/plugin.ts";
 import { describeThrown, StatusTracker } from "../../plugin/support/status.ts";
 import { findModule, importDefault } from "./modules.ts";
 import { trustedPath } from "./trust.ts";
-import { catchUncaught } from "./uncaught.ts";
+import type { UncaughtErrors } from "./uncaught.ts";
 
 const importTimeout: Millis = 15_000;
 
@@ -30,8 +30,8 @@ interface LoadOptions {
   readonly runtime: Runtime;
   /** The names of the plugin objects that the program has passed in. */
   readonly takenNames: readonly string[];
-  /** Only an agent that owns its process may install handlers for uncaught errors. */
-  readonly ownsProcess: boolean;
+  /** Only an agent that owns its process has handlers for uncaught errors. */
+  readonly uncaught?: UncaughtErrors | undefined;
 }
 
 /**
@@ -44,8 +44,7 @@ export async function loadForAgent(entries: readonly PluginEntry[], options: Loa
     const status = new StatusTracker({ name: file, source: file }, runtime);
     return { file, settings, status };
   });
-  const statuses = found.map(({ status }) => status);
-  if (options.ownsProcess) await catchUncaught(statuses, runtime);
+  for (const { status } of found) await options.uncaught?.addModule(status);
 
   const names = new Set(options.takenNames);
   const modules: LoadedModule[] = [];

@@ -3,7 +3,7 @@ import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
-import { typeOf } from "../../../core/types/rules.ts";
+import { exportedPlugin } from "../../plugin/parse.ts";
 import { trustedPath } from "./trust.ts";
 import { stackFilesOf } from "./uncaught.ts";
 
@@ -49,7 +49,5 @@ export async function importDefault(file: string): Promise<unknown> {
   // compiler also names the line of a syntax error. A module that has run must not run again.
   const retried = (error: unknown) => (stackFilesOf(error).includes(file) ? Promise.reject(error) : compiled());
   const exported = await (isPlain ? import(pathToFileURL(file).href).catch(retried) : compiled());
-  // Without a default export, the named exports are the members of the plugin.
-  const plugin = exported?.default ?? exported;
-  return typeOf(plugin) === "Module" ? { ...plugin } : plugin;
+  return exportedPlugin(exported);
 }

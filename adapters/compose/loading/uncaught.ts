@@ -4,7 +4,7 @@
  * unknown. The stack tells the two apart. AsyncLocalStorage cannot: a plugin's context would pass
  * to every timer of Raft that one of its writes sets.
  */
-import { dirname, normalize } from "node:path";
+import { basename, dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
@@ -15,10 +15,22 @@ import { filesImportedBy } from "./ownership.ts";
 /** With the default of 10, the plugin's frame could be cut off below those of the agent. */
 const stackFramesMin = 50;
 
-/** Installs the handlers of the process. The `source` of each status is a plugin's main file. */
-export async function catchUncaught(statuses: readonly StatusTracker[], runtime: Runtime): Promise<void> {
+/** The messages of `assert` and `unreachable`. */
+const failedAssertion = /^(?:assertion failed|unreachable): /;
+
+/** Learns of the plugins that may leave an error uncaught. */
+export interface UncaughtErrors {
+  /** The `source` of the status is the plugin's main file. */
+  addModule(status: StatusTracker): Promise<void>;
+  /** A plugin that is a part of the program. Its files are not known. */
+  addObject(status: StatusTracker): void;
+}
+
+/** Installs the handlers of the process. */
+export function catchUncaught(runtime: Runtime): UncaughtErrors {
   const thisFile = stackFilesOf(new Error("here"))[0] ?? "";
-  const plugins = await Promise.all(statuses.map(async (status) => ({ status, owns: await filesImportedBy(status.source) })));
+  const plugins: { readonly status: StatusTracker; readonly owns: (file: string) => boolean }[] = [];
+  let sharesFilesWithPlugins = false;
   const unattributed = new StatusTracker({ name: "", source: "" }, runtime);
 
   /** A file that several plugins import names none of them. */
@@ -34,11 +46,13 @@ export async function catchUncaught(statuses: readonly StatusTracker[], runtime:
     const files = stackFilesOf(error);
     const owner = ownerOfError(error) ?? ownerOf(files);
     const hasOnlyAgentFrames = files.length > 0 && files.every((file) => isAgentFile(file, thisFile));
-    if (owner === undefined && hasOnlyAgentFrames && !isExpectedRejection(error)) {
+    const isOfAgent = hasOnlyAgentFrames && (!sharesFilesWithPlugins || failedAssertion.test(Object(error).message));
+    if (owner === undefined && isOfAgent && !isExpectedRejection(error)) {
       process.stderr.write(`${(error as Error).stack}\n`);
       process.exit(1);
     }
 
+    const statuses = plugins.map(({ status }) => status);
     const onlyPlugin = statuses.length === 1 ? statuses[0] : undefined;
     unattributed.name = statuses.map(({ name }) => name).join(" or ");
     (owner ?? onlyPlugin ?? unattributed).reportError("left an error uncaught", error);
@@ -47,6 +61,17 @@ export async function catchUncaught(statuses: readonly StatusTracker[], runtime:
   Error.stackTraceLimit = Math.max(Error.stackTraceLimit, stackFramesMin);
   process.on("uncaughtException", onUncaught);
   process.on("unhandledRejection", onUncaught);
+
+  return {
+    async addModule(status) {
+      plugins.push({ status, owns: await filesImportedBy(status.source) });
+    },
+    addObject(status) {
+      plugins.push({ status, owns: () => false });
+      // In a bundle without a source map, the frames of the plugin look like those of the agent.
+      sharesFilesWithPlugins = !thisFile.endsWith(".ts") && basename(dirname(thisFile)) !== "chunks";
+    },
+  };
 }
 
 /**

@@ -59,7 +59,8 @@ export type DnsAnswer = {
     }
 );
 
-export function addDnsZone({ internals, status, stopping }: PluginScope, zone: DnsZone): void {
+export function addDnsZone({ internals, status, stopping, requireFeature }: PluginScope, zone: DnsZone): void {
+  requireFeature("dns", "addDnsZone");
   const fields = parseFields<DnsZone>({ domain: nonEmpty, resolve: callback }, ["domain", "resolve"], zone, "addDnsZone: zone");
   const domain = parseZoneDomain(fields.domain, internals.agent.config, internals.extensions(dnsZones));
 

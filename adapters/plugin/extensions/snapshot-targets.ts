@@ -9,6 +9,7 @@ const bytes = rule<Uint8Array>("a Uint8Array", (chunk) => typeOf(chunk) === "Uin
 const reason = "failed in a snapshot target";
 
 export function addSnapshotTarget(scope: PluginScope, provider: SnapshotTargetProvider): void {
+  scope.requireFeature("snapshot-schedule", "addSnapshotTarget");
   snapshotTargets.check?.(provider);
   scope.internals.extend(snapshotTargets, {
     scheme: provider.scheme,

@@ -29,6 +29,7 @@ machine out.`,
     if (args.length > 0) throw new CommandError(`The command takes no arguments. Did you mean -http-addr=${args[0]}?`);
     if (port < 0 || port > portMax) throw new CommandError(`-port must be between 0 and ${portMax}, not ${port}.`);
     if (context.httpServer === undefined) throw new CommandError("This runtime cannot serve HTTP.");
+    await context.requireFeature?.("ui", "This command");
     const settings = await clientSettings(context, given, flags);
     const api = new Api(context, settings);
     // Any answer will do, because the web UI is needed most when the cluster is ill.

@@ -31,21 +31,26 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     // The missing quote at the end is in Consul's own message, too.
     if (!["", "hcl", "json"].includes(format)) throw new CommandError("-config-format must be either 'hcl' or 'json");
     const builtIn = (await context.builtInPlugins?.()) ?? [];
-    const sections = pluginConfigKeys(builtIn);
+    const sources = { ...emptySources, files: args, format, sections: pluginConfigKeys(builtIn), validateOnly: true };
+    if (context.checkFeatures !== undefined) await orFail("Config validation failed", context.checkFeatures(sources));
     const config = await orFail(
       "Config validation failed",
-      loadConfig({ ...emptySources, files: args, format, sections, validateOnly: true }, context.host).then((config) => {
+      loadConfig(sources, context.host).then((config) => {
         checkBootstrapEntries(config.bootstrapEntries);
         for (const { name, config: own } of builtIn) own?.schema.parse(config.sections[own.key ?? name]);
         return config;
       }),
     );
     const { warnings, plugins } = config;
-    if (flags["load-plugins"] && context.checkPlugins !== undefined)
+    // The plugins that are compiled into this program are as trusted as the program itself.
+    const ownNames = (await context.ownPluginNames?.()) ?? [];
+    const hasOnlyOwnPlugins = ownNames.length > 0 && plugins.every(({ module }) => ownNames.includes(module));
+    const checksPlugins = flags["load-plugins"] || hasOnlyOwnPlugins;
+    if (checksPlugins && context.checkPlugins !== undefined)
       await orFail("Config validation failed", context.checkPlugins(config));
     if (flags.quiet) return 0;
     for (const warning of warnings) printError(context, warning);
-    if (!flags["load-plugins"] && plugins.length > 0)
+    if (!checksPlugins && plugins.length > 0)
       printError(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
     printLine(context, "Configuration is valid!");
     return 0;

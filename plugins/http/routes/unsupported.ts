@@ -23,6 +23,7 @@ const optionalPaths: Readonly<Record<string, readonly string[]>> = {
   "prepared-queries": ["/v1/query", "/v1/query/"],
   acl: ["/v1/acl/", "/v1/internal/acl/authorize"],
   "snapshot-schedule": ["/v1/operator/snapshot-schedule"],
+  openapi: ["/v1/openapi.json"],
   repair: ["/v1/agent/on/"],
 };
 
@@ -31,10 +32,7 @@ export function missingPluginRoutes(served: readonly Route[]): readonly Route[] 
   const isServed = (path: string): boolean =>
     served.some((route) => (path.endsWith("/") ? route.path.startsWith(path) : route.path === path));
   return Object.entries(optionalPaths).flatMap(([plugin, paths]) => {
-    const reply = textReply(
-      501,
-      `This endpoint needs the plugin "${plugin}" of "proconsul/features", and this agent runs without it`,
-    );
+    const reply = textReply(501, `This endpoint needs the plugin "${plugin}", and this agent runs without it`);
     return paths.filter((path) => !isServed(path)).map((path) => ({ path, methods: [], needs: "open", handle: () => reply }));
   });
 }

@@ -13,4 +13,5 @@ For applications:
     and Deno it can also store its data in a directory.
 
 For plugins:
+  proconsul/cli: Runs the command `consul` with your own plugins, for a custom executable.
   proconsul/plugin: The stable interface for plugins, with the types of all extension points.

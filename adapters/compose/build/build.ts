@@ -1,0 +1,142 @@
+/**
+ * Builds a single executable, for `consul build` and for our own releases. It writes a file that
+ * calls `runConsul`, and lets Bun compile that together with the package's dist/.
+ */
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { BuildRequest } from "../../../plugins/cli/context.ts";
+import { type Bun, downloadBun, findBun } from "./bun.ts";
+import { signAdHoc } from "./code-signature.ts";
+import { ownTarget, programName, targets } from "./targets.mjs";
+
+/** Bun would read these files in the user's working directory, and run the code that they name. */
+const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) => `--no-compile-autoload-${kind}`);
+
+/**
+ * Plugins from files are code from the disk. In spite of `noAutoload`, Bun would resolve them by
+ * the tsconfig.json of the working directory or one above it, which can name any other file.
+ */
+const machineCodeFlags = ["--aot", "--aot-allow-code-from-disk", "--compile-exec-argv=--tsconfig-override=/dev/null"];
+
+interface BuildOptions extends BuildRequest {
+  /** The checksum of Bun's npm package for another target, if it is pinned. */
+  readonly bunIntegrity?: string | undefined;
+}
+
+interface Build extends BuildOptions {
+  readonly target: string;
+  readonly bun: Bun;
+  /** The package's folder dist/. */
+  readonly dist: string;
+  /** A temporary directory beside the output. */
+  readonly scratch: string;
+  readonly signal: AbortSignal;
+}
+
+/** Resolves with the path of the executable. After a failure, an existing one is unchanged. */
+export async function buildExecutable(options: BuildOptions): Promise<string> {
+  const { target = ownTarget() } = options;
+  if (!targets.includes(target)) throw new Error(`"${target}" is not a target. The targets are: ${targets.join(", ")}`);
+  if (options.aot && (target !== "linux-x64" || target !== ownTarget())) throw new Error("-aot works only on and for linux-x64");
+
+  const output = resolve(options.output ?? programName("consul", target));
+  const existing = await stat(output).catch(() => undefined);
+  if (existing !== undefined && !existing.isFile()) throw new Error(`${output} is not a file. Name another one with -output`);
+
+  const dist = findDist();
+  const bun = await findBun(dirname(dist));
+
+  await mkdir(dirname(output), { recursive: true });
+  const scratch = await mkdtemp(join(dirname(output), ".consul-build-"));
+  const interruption = new AbortController();
+  const interrupt = () => interruption.abort();
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
+  try {
+    await rename(await compile({ ...options, target, bun, dist, scratch, signal: interruption.signal }), output);
+    return output;
+  } finally {
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** This code is in dist/ or dist/chunks, unless it has been compiled or bundled. */
+function findDist(): string {
+  const folder = import.meta.url?.startsWith("file:") ? dirname(fileURLToPath(import.meta.url)) : undefined;
+  const dist = folder !== undefined && basename(folder) === "chunks" ? dirname(folder) : folder;
+  if (dist !== undefined && existsSync(join(dist, "build-check.mjs"))) return dist;
+  throw new Error('this command needs the npm package. Install proconsul in your project, and run "npx consul build"');
+}
+
+async function compile(build: Build): Promise<string> {
+  const { bun, dist, scratch, target, without, signal, onProgress } = build;
+  const runOptions = { cwd: scratch, signal, env: { NODE_PATH: await linkPackage(build) } };
+
+  const files = await Promise.all(build.plugins.map((plugin) => resolvePlugin(build, plugin)));
+  const loaders = files.map((file) => `() => import(${JSON.stringify(file)})`);
+  const optionsCode = `{ plugins: [${loaders.join(", ")}], without: ${JSON.stringify(without)} }`;
+
+  if (files.length > 0) {
+    onProgress(`Checking ${build.plugins.join(", ")}`);
+    const check = `import { checkBuild, createRuntime } from ${JSON.stringify(join(dist, "build-check.mjs"))};
+await checkBuild(createRuntime(), ${optionsCode}, ${JSON.stringify(build.plugins)});`;
+    await writeFile(join(scratch, "check.mjs"), check);
+    await bun.run(["--no-install", "check.mjs"], runOptions);
+  }
+
+  const targetFlags: string[] = [];
+  if (target !== ownTarget()) {
+    onProgress(`Downloading Bun ${bun.version} for ${target}`);
+    const runtime = await downloadBun(bun, target, runOptions, build.bunIntegrity);
+    targetFlags.push(`--target=bun-${target}`, `--compile-executable-path=${runtime}`);
+  }
+
+  onProgress(`Compiling for ${target} with Bun ${bun.version}`);
+  const main = `import { runConsul } from ${JSON.stringify(join(dist, "cli-bun.mjs"))};
+await runConsul(${optionsCode});`;
+  await writeFile(join(scratch, "consul.mjs"), main);
+  const executable = join(scratch, programName("consul", target));
+  await bun.run(["build", "consul.mjs", `--outfile=${executable}`, ...compilerFlags(build), ...targetFlags], runOptions);
+
+  // Bun signs only for Apple silicon. For Intel it leaves the signature of its own program.
+  if (target === "darwin-x64") await writeFile(executable, signAdHoc(await readFile(executable)));
+  return executable;
+}
+
+function compilerFlags({ aot, without }: Build): readonly string[] {
+  const buildFlags = without.map((feature) => `PROCONSUL_WITHOUT_${feature.toUpperCase().replaceAll("-", "_")}`);
+  return [
+    "--compile",
+    ...(aot ? machineCodeFlags : ["--bytecode"]),
+    "--format=esm",
+    "--splitting",
+    "--keep-names",
+    // Stack traces then tell the files of plugins from those in dist/.
+    "--sourcemap",
+    ...noAutoload,
+    ...buildFlags.map((name) => `--define=globalThis.${name}=true`),
+  ];
+}
+
+/** Lets a plugin import "proconsul/plugin" even if the package is not installed beside it. */
+async function linkPackage({ scratch, dist }: Build): Promise<string> {
+  const folder = join(scratch, "packages");
+  await mkdir(folder);
+  await symlink(dirname(dist), join(folder, "proconsul"), "junction");
+  return folder;
+}
+
+/** As in an agent's configuration, a name without "./" is a file or, failing that, a package. */
+async function resolvePlugin({ bun, scratch, signal }: Build, plugin: string): Promise<string> {
+  const found = await stat(plugin).catch(() => undefined);
+  if (found?.isFile()) return resolve(plugin);
+
+  const script = `Bun.resolveSync(${JSON.stringify(plugin)}, ${JSON.stringify(process.cwd())})`;
+  try {
+    return (await bun.run(["--no-install", "--print", script], { cwd: scratch, signal })).trim();
+  } catch {
+    throw new Error(`"${plugin}" is neither a file nor an installed package. Correct the path, or install it with npm`);
+  }
+}

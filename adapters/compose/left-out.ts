@@ -1,0 +1,109 @@
+/** The built-in features that a custom `consul` can leave out, and the errors for using one. */
+import type { AgentConfig } from "../../core/config/config.ts";
+import { allChecksOf } from "../../core/config/definitions/definitions.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
+import { AgentError } from "../../core/types/errors.ts";
+import { listOf, string } from "../../core/types/rules.ts";
+import { type Requirement, requirements } from "./required-plugins.ts";
+
+/** The name of a built-in feature that can be left out. */
+export type Feature = (typeof features)[number];
+
+export const features = [
+  "acl",
+  "auto-join",
+  "connect",
+  "dns",
+  "docker-check",
+  "exec",
+  "follow",
+  "grpc",
+  "join-codes",
+  "kubernetes-sync",
+  "openapi",
+  "os-service-check",
+  "prepared-queries",
+  "repair",
+  "snapshot-schedule",
+  "telemetry",
+  "ui",
+  "watches",
+] as const;
+
+/** For a feature, the one that it cannot work without. */
+const dependencies: Partial<Record<Feature, Feature>> = { "kubernetes-sync": "auto-join" };
+
+/** The top-level keys of the configuration that belong to a feature. */
+const sectionKeys: Partial<Record<Feature, string>> = {
+  follow: "follow",
+  "kubernetes-sync": "kubernetes_sync",
+  "snapshot-schedule": "snapshot_schedule",
+};
+
+/** These are on by default, or with `-dev`. Only the user's own setting should be an error. */
+const defaultsWhenLeftOut: Partial<Record<Feature, readonly [key: string, value: boolean | number]>> = {
+  connect: ["connect.enabled", false],
+  dns: ["ports.dns", -1],
+  ui: ["ui", false],
+};
+
+const checksIn = ({ checks, services }: AgentConfig) => [...checks, ...services.flatMap(allChecksOf)];
+
+/** An embedded agent has only the common `requirements`, because it may run without sockets. */
+const programRequirements: readonly Requirement[] = [
+  ...requirements,
+  { plugin: "ui", key: "ui_config.enabled or -ui", isSet: ({ ui, uiDir }) => ui || uiDir !== "" },
+  { plugin: "dns", key: "ports.dns", isSet: ({ ports }) => ports.dns >= 0 },
+  { plugin: "dns", key: "recursors", isSet: ({ recursors }) => recursors.length > 0 },
+  {
+    plugin: "auto-join",
+    key: "retry_join with a provider",
+    isSet: ({ retryJoin, retryJoinWan }) => [...retryJoin, ...retryJoinWan].some((entry) => entry.includes("provider=")),
+  },
+  {
+    plugin: "docker-check",
+    key: "docker_container_id",
+    isSet: (config) => checksIn(config).some((check) => check.dockerContainerId),
+  },
+  { plugin: "os-service-check", key: "os_service", isSet: (config) => checksIn(config).some((check) => check.osService) },
+  ...Object.entries(sectionKeys).map(
+    ([plugin, key]): Requirement => ({ plugin, key, isSet: ({ sections }) => sections[key] !== undefined }),
+  ),
+];
+
+/** Throws a TypeError for an unknown name, and for a feature that a remaining one needs. */
+export function parseWithout(given: unknown, name: string): readonly Feature[] {
+  const without = listOf(string)(given, name);
+  const unknown = without.find((feature) => !features.includes(feature as Feature));
+  if (unknown !== undefined)
+    throw new TypeError(`Cannot leave out "${unknown}". The optional features are: ${features.join(", ")}`);
+
+  for (const [feature, needed] of Object.entries(dependencies))
+    if (without.includes(needed) && !without.includes(feature))
+      throw new TypeError(`Cannot leave out "${needed}", because "${feature}" needs it. Leave out both, or neither`);
+  return without as Feature[];
+}
+
+export const leftOutSuffix = "which this consul is built without";
+
+/** Throws `config-invalid` if the feature is left out. `user` is the subject of the message. */
+export function requireFeature(without: readonly string[], feature: string, user: string): void {
+  if (without.includes(feature))
+    throw new AgentError("config-invalid", { message: `${user} needs the feature "${feature}", ${leftOutSuffix}` });
+}
+
+/** Turns the left-out features off by default, and keeps their keys known for a clear error. */
+export function withFeaturesOff(sources: ConfigSources, without: readonly Feature[]): ConfigSources {
+  const defaults = without.map((feature) => defaultsWhenLeftOut[feature]).filter((entry) => entry !== undefined);
+  return {
+    ...sources,
+    sections: [...(sources.sections ?? []), ...without.flatMap((feature) => sectionKeys[feature] ?? [])],
+    defaults: new Map(defaults),
+  };
+}
+
+/** Throws `config-invalid` if the configuration uses a feature that is left out. */
+export function requireConfiguredFeatures(config: AgentConfig, without: readonly Feature[]): void {
+  for (const { plugin, key, isSet } of programRequirements)
+    if (isSet(config)) requireFeature(without, plugin, `The setting ${key}`);
+}

@@ -1,0 +1,229 @@
+/** `consul build` and `runConsul`, in a project that has installed the npm package. */
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { before } from "node:test";
+import { features } from "../../adapters/compose/left-out.ts";
+import { loadBuiltInPlugins } from "../../adapters/compose/presets.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
+import { installPackage } from "../support/packed.ts";
+import { RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
+
+const guide = new Page("docs/guides/custom-builds.md");
+const project = temporaryFolder();
+/** Holds the executables, which must work after the project has been deleted. */
+const server = temporaryFolder();
+const custom = join(server, "custom");
+const minimal = join(server, "minimal");
+
+const checkPlugin = `import { definePlugin, parseDuration } from "proconsul/plugin";
+export default definePlugin({
+  name: "echo",
+  config: { parse: ({ wait = "1s" }) => parseDuration(wait) },
+  commands: [{ name: "hello", summary: "Say hello", run: () => console.log("hello") }],
+  setup({ config, addCheckType, addRoute }) {
+    addCheckType({ name: "echo", run: ({ text }) => ({ status: "passing", output: text + " " + config }) });
+    addRoute({ path: "/v1/throw", handler() { setTimeout(() => { null.late; }); return new Response(""); } });
+  },
+});`;
+
+function write(folder: string, files: Readonly<Record<string, string>>): void {
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), text, { mode: 0o644 });
+  }
+}
+
+const sh = (line: string) => run("sh", ["-ec", line], { cwd: project, env: { npm_config_offline: "true" } });
+
+function build(flags: string, PATH = dirname(runtimeProgram("bun"))) {
+  return run(process.execPath, ["node_modules/.bin/consul", "build", ...flags.split(" ")], { cwd: project, env: { PATH } });
+}
+
+async function validate(command: string, hcl: string): Promise<string> {
+  write(server, { "test.hcl": `data_dir = "data"\nbind_addr = "127.0.0.1"\n${hcl}` });
+  const { stdout, stderr } = await run(command, ["validate", "test.hcl"], { cwd: server });
+  return stderr + stdout;
+}
+
+describe("`consul build` in a project", () => {
+  before(() => {
+    installPackage(project);
+    cpSync(join(root, "node_modules/zod"), join(project, "node_modules/zod"), { recursive: true });
+    symlinkSync(runtimeProgram("bun"), join(project, "node_modules/.bin/bun"));
+    write(project, {
+      "inventory.ts": guide.take("inventory.ts"),
+      "main.ts": guide.take("main.ts"),
+      "nothing.mjs": "export default 7",
+      "node_modules/echo-check/package.json": '{ "type": "module", "exports": { "import": "./main.js" } }',
+      "node_modules/echo-check/main.js": checkPlugin,
+    });
+  });
+
+  it("the commands of the guide to custom builds print what it shows", async () => {
+    for (const step of ["$ npx consul build", "$ npx bun build"].flatMap((text) => stepsOf(guide.listing(text)))) {
+      const { code, stdout, stderr } = await sh(step.command);
+      assert.ok(code === 0 && isOutputOf(step, stdout), `${step.command}\n${stdout}${stderr}`);
+    }
+    guide.assertAllTaken();
+  });
+
+  it("a file that calls runConsul runs without a build on Node, Bun and Deno", async () => {
+    write(project, {
+      "plain.mjs":
+        'import { runConsul } from "proconsul/cli"; import echo from "echo-check"; await runConsul({ plugins: [echo] });',
+    });
+    for (const runtime of [`"${process.execPath}"`, `"${runtimeProgram("bun")}"`, `"${runtimeProgram("deno")}" run -A`]) {
+      const { stdout, stderr } = await sh(`${runtime} plain.mjs hello`);
+      assert.equal(stdout, "hello\n", stderr);
+    }
+  });
+
+  it("a program that is compiled without a source map survives an uncaught error of its plugin", async (test) => {
+    await sh("node_modules/.bin/bun build plain.mjs --compile --outfile plain");
+    const agent = await RunningAgent.start({ command: join(project, "plain") });
+    test.after(() => agent.stop());
+    await agent.request("GET", "/v1/throw");
+    await Promise.race([agent.said(/left an error uncaught: plugin=echo/), agent.ended()]);
+    assert.equal((await agent.request("GET", "/v1/status/leader")).status, 200);
+  });
+
+  const failures: Readonly<Record<string, RegExp>> = {
+    "-without iu": /Cannot leave out "iu". The optional features are: acl, /,
+    "-without http": /Cannot leave out "http"/,
+    "-without auto-join": /because "kubernetes-sync" needs it/,
+    "-with inventory.ts -without auto-join -without kubernetes-sync": /"inventory" needs the feature "auto-join"/,
+    "-with node_modules/proconsul/examples/plugins/dns-zone.ts -without dns": /addDnsZone needs the feature "dns"/,
+    "-with no-such-plugin": /is neither a file nor an installed package/,
+    "-with nothing.mjs": /nothing.mjs: A plugin is either/,
+    "-with echo-check -with echo-check": /Two plugins are named "echo"/,
+    "-target amiga": /"amiga" is not a target/,
+    "-aot -target darwin-arm64": /-aot works only on and for linux-x64/,
+    "-output node_modules": /is not a file/,
+  };
+  for (const [flags, message] of Object.entries(failures))
+    it(`\`consul build ${flags}\` fails, says why, and leaves no file`, async () => {
+      const filesBefore = readdirSync(project);
+      const { code, stderr } = await build(flags);
+      assert.match(stderr, message);
+      assert.deepEqual([code, readdirSync(project)], [1, filesBefore]);
+    });
+
+  it("`consul build` says how to install the compiler if it is missing", async () => {
+    assert.match((await build("-without ui", "/nowhere")).stderr, /Bun, is not installed. Run "npm install --save-dev bun"/);
+  });
+
+  it("every built-in plugin but those of the HTTP API can be left out, and is in the guide", async () => {
+    assert.deepEqual(
+      (await loadBuiltInPlugins(features)).map(({ name }) => name),
+      ["http", "summaries"],
+    );
+    const text = readFileSync(join(root, "docs/guides/custom-builds.md"), "utf8");
+    for (const feature of features) assert.match(text, new RegExp(`^\\|[^|]*\`${feature}\``, "m"));
+  });
+
+  describe("its executables, after the project has been deleted", () => {
+    before(async () => {
+      const { stdout, stderr } = await build(`-with ./inventory.ts -with echo-check -output ${custom}`);
+      assert.equal(stdout, `${custom}\n`, stderr);
+      assert.match(stderr, /^==> Checking .*\n==> Compiling for /);
+
+      const built = await build(`${features.map((feature) => `-without ${feature}`).join(" ")} -output ${minimal}`);
+      assert.equal(built.code, 0, built.stderr);
+      rmSync(project, { recursive: true });
+    });
+
+    it("three servers of a custom executable find each other through its provider, and run its check type", async (test) => {
+      write(server, {
+        "hosts.json": "[]",
+        "server.hcl": `server = true, bootstrap_expect = 3, bind_addr = "127.0.0.1", retry_join = ["provider=inventory"]
+          plugins { "echo" { config { wait = "2s" } } }
+          check { name = "echo", type = "echo", settings { text = "fine" }, interval = "1s" }`,
+      });
+      const agents: RunningAgent[] = [];
+      for (const name of ["a", "b", "c"]) {
+        const args = ["-config-file=server.hcl", `-node=${name}`, `-data-dir=${name}`];
+        const agent = await RunningAgent.start({
+          command: custom,
+          cwd: server,
+          args,
+          env: { PATH: "/nowhere" },
+          ready: /provider=inventory/,
+        });
+        test.after(() => agent.stop());
+        agents.push(agent);
+        write(server, { "hosts.json": JSON.stringify(agents.map(({ ports }) => ({ address: `127.0.0.1:${ports.serfLan}` }))) });
+      }
+
+      const [first] = agents as [RunningAgent];
+      await until<unknown[]>(first, "/v1/status/peers", (peers) => peers.length === 3);
+      await until<{ Output: string }[]>(
+        first,
+        "/v1/health/state/passing",
+        (checks) => checks.filter(({ Output }) => Output === "fine 2000").length === 3,
+      );
+
+      await first.request("GET", "/v1/throw");
+      await Promise.race([first.said(/left an error uncaught.*echo-check/), first.ended()]);
+      const { stdout } = await run(custom, ["plugin", "list", `-http-addr=127.0.0.1:${first.ports.http}`]);
+      assert.match(stdout, /\ninventory +running .*\necho +running /, first.output);
+    });
+
+    it("validate, discover and the help of a custom executable know its plugins", async () => {
+      assert.equal(await validate(custom, 'plugins { "echo" { config { wait = "1s" } } }'), "Configuration is valid!\n");
+      assert.match(
+        await validate(custom, 'plugins { "echo" { config { wait = "soon" } } }'),
+        /plugin "echo": The duration "soon"/,
+      );
+      assert.match(await validate(custom, 'plugins { "./other.mjs" {} }'), /The plugins were not checked/);
+      assert.match((await run(custom, ["discover", "inventory"])).stdout, /inventory/);
+      assert.match((await run(custom, ["help"])).stdout, /hello +Say hello/);
+      assert.equal((await run(custom, ["hello"])).stdout, "hello\n");
+      assert.match((await run(custom, ["build"])).stderr, /needs the npm package/);
+    });
+
+    it("an executable lacks the code of the features that are left out", () => {
+      const files = [custom, minimal].map((path) => readFileSync(path));
+      for (const text of [
+        "<symbol id=",
+        "zone_lookups_refused",
+        "SnapshotSchedule.LeaderStatus",
+        "DescribeInstances",
+        "a replica is read-only",
+      ])
+        assert.deepEqual(
+          files.map((file) => file.includes(text)),
+          [true, false],
+          text,
+        );
+    });
+
+    it("an executable without any optional feature serves keys, and responds with 501 for the features", async (test) => {
+      const agent = await RunningAgent.start({ command: minimal, args: ["-dev", "-hcl=ports { dns = -1 }"] });
+      test.after(() => agent.stop());
+      assert.match((await agent.request("PUT", "/v1/kv/a", "b")).body, /^true/);
+      for (const path of ["/v1/query", "/v1/acl/tokens", "/v1/openapi.json"])
+        assert.equal((await agent.request("GET", path)).status, 501, path);
+    });
+
+    it("an executable rejects each setting and command that needs a left-out feature, including acl.enabled", async () => {
+      const settings = {
+        acl: "acl { enabled = true }",
+        ui: "ui_config { enabled = true }",
+        dns: "ports { dns = 53 }",
+        "auto-join": 'retry_join = ["provider=mdns"]',
+        "snapshot-schedule": 'snapshot_schedule { path = "backups" }',
+        "os-service-check": 'check { name = "a", os_service = "a", interval = "1s" }',
+      };
+      assert.equal(await validate(minimal, ""), "Configuration is valid!\n");
+      for (const [feature, hcl] of Object.entries(settings)) {
+        const message = new RegExp(`needs the feature "${feature}", which this consul is built without`);
+        assert.match(await validate(minimal, hcl), message);
+        assert.match((await run(minimal, ["agent", "-config-file=test.hcl"], { cwd: server })).stderr, message);
+      }
+      assert.match((await run(minimal, ["console"])).stderr, /needs the feature "ui"/);
+      assert.match((await run(minimal, ["discover", "provider=mdns"])).stderr, /needs the feature "auto-join"/);
+    });
+  });
+});
