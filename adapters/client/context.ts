@@ -1,4 +1,6 @@
-const hooks = globalThis.process?.getBuiltinModule?.("node:async_hooks");
+import { findBuiltin } from "./builtin.ts";
+
+const hooks = findBuiltin("node:async_hooks");
 const resource = hooks && new hooks.AsyncResource("proconsul");
 // Jest would report it as an open handle. It keeps its context.
 resource?.emitDestroy?.();

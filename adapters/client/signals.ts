@@ -1,6 +1,7 @@
 /** Runs the shutdown at a request to stop, while a client has a registration, server or lock. */
 
 import { countOwnListeners, duplicateWindow, listenTo, terminationEvents } from "../shared/stop-events.ts";
+import { findBuiltin } from "./builtin.ts";
 import { type Lifecycle, shutDown } from "./shutdown.ts";
 import { singleton } from "./singleton.ts";
 
@@ -17,7 +18,7 @@ export const updateSignalListeners: (lifecycle: Lifecycle) => void = singleton("
 
 function updateListeners(lifecycle: Lifecycle): void {
   // Signals belong to the main thread. In a worker, even reading `process.connected` can throw.
-  if (globalThis.process?.getBuiltinModule?.("node:worker_threads")?.isMainThread === false) return;
+  if (findBuiltin("node:worker_threads")?.isMainThread === false) return;
   const wasListening = lifecycles.size > 0;
   const needsShutdown = [...lifecycle.participants].some((each) => each.deregister ?? each.drain ?? each.abort);
   if (needsShutdown && lifecycle.options.signals !== false) {
@@ -26,8 +27,11 @@ function updateListeners(lifecycle: Lifecycle): void {
   } else if (!current) lifecycles.delete(lifecycle);
   if (wasListening === lifecycles.size > 0) return;
   for (const remove of removers) remove();
-  removers =
-    wasListening || !globalThis.process ? [] : ["SIGINT", ...terminationEvents()].map((name) => listenTo(name, onSignal));
+
+  // Edge runtimes and bundlers define a `process` that has little more than `env`.
+  const hasSignals = globalThis.process?.versions?.node !== undefined;
+  const shouldListen = hasSignals && !wasListening;
+  removers = shouldListen ? ["SIGINT", ...terminationEvents()].map((name) => listenTo(name, onSignal)) : [];
 }
 
 /** A listener keeps the signal from ending the process. So if it is the only one, it does that. */

@@ -1,4 +1,4 @@
-/** Compression with the web's standard streams, which every runtime has. */
+/** Compression with the web's standard streams. */
 import { type ByteTransform, pipeThrough } from "../../core/codec/byte-transform.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 

@@ -6,11 +6,14 @@ import { PlatformTimer } from "../shared/platform-timer.ts";
  * that must not count as a pause, or sessions would end minutes late there.
  */
 export function createClock(): Clock {
+  // Vercel's runtime has no MessageChannel. Neither it nor workerd stretches short timers.
+  const usesTimer = typeof MessageChannel === "undefined" || globalThis.navigator?.userAgent === "Cloudflare-Workers";
+
   return {
     monotonic: () => performance.now(),
     wall: () => Date.now(),
     after: (delay, fire) => new PlatformTimer(delay, fire),
-    soon: globalThis.navigator?.userAgent === "Cloudflare-Workers" ? (fire) => void setTimeout(fire, 0) : soonByMessage(),
+    soon: usesTimer ? (fire) => void setTimeout(fire, 0) : soonByMessage(),
   };
 }
 

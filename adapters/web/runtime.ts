@@ -53,7 +53,8 @@ export function createRuntime({ logSink, logLevel, openStore }: WebRuntimeOption
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },
     metrics,
-    compression,
+    // Vercel's runtime has no compression streams.
+    ...(typeof CompressionStream !== "undefined" && { compression }),
     async openStorage(name) {
       if (name === undefined) return memoryStorage();
       if (openStore !== undefined) return openKeyValueStorage(await openStore(name), name);

@@ -11,7 +11,7 @@
  *
  * Encoded values pass the same check, so that nothing is written which could not be read again.
  */
-import { Encoder } from "cbor-x/encode";
+import { addExtension, Encoder } from "cbor-x/encode";
 import { type Bytes, concat, utf8 } from "../types/bytes.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 
@@ -44,6 +44,14 @@ interface WithModes {
 }
 /** The library's RESET_BUFFER_MODE: the next value overwrites this one. */
 const overwriteLater = 1024;
+
+// The library recognizes an array by `constructor === Array`. That is never true in Vercel's
+// runtime, whose global `Array` is a proxy. An extension without a tag adds nothing to the bytes.
+if ([].constructor !== Array) {
+  const encodeArray = (items: unknown[], write: (value: unknown) => Bytes) =>
+    write(Object.assign([...items], { constructor: Array }));
+  addExtension({ Class: Array, encode: encodeArray } as unknown as Parameters<typeof addExtension>[0]);
+}
 
 const plainData = { useRecords: false, mapsAsObjects: true, tagUint8Array: false, variableMapSize: true } as const;
 const codec = new Encoder({ ...plainData, copyBuffers: true });

@@ -29,6 +29,9 @@ const files = new Map(
 /** `path` is the path under which the page is served, such as "/ui/". */
 export async function serveBundledUi(request: PageRequest, path: string, facts: PageConfig): Promise<HttpReply> {
   if (bundle === undefined) return plainErrorReply(501, unbuilt);
+  if (typeof DecompressionStream === "undefined")
+    return plainErrorReply(501, "The web UI needs DecompressionStream, which this runtime lacks. Use `consul console` instead.");
+
   const { rest, target } = request;
   if (!rest.startsWith("~")) {
     // The browser resolves against the path as it was sent, in which "%2F" is no slash.

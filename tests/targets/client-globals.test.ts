@@ -33,13 +33,14 @@ function compile(file: string) {
 it("proconsul/fetch registers, retries and ejects without process, and with only a part of it", async (test) => {
   const load = compile("fetch/fetch.ts");
   test.mock.method(globalThis, "fetch", async (url: string) => (url.includes("h1") ? Promise.reject("broken") : new Response()));
-  for (const process of [undefined, {}, { getBuiltinModule() {} }]) {
+  const unsupported = () => assert.fail("not supported");
+  const ofNextJs = { getBuiltinModule: unsupported, prependListener: unsupported };
+  for (const process of [undefined, {}, { getBuiltinModule() {} }, ofNextJs]) {
     const agent = new FakeAgent();
     agent.list("web", [{}, {}]);
     const consul = load({ process }).createClient({
       fetch: agent.options.fetch,
       onError: agent.options.onError,
-      signals: !process,
       shutdownDelay: 0,
       shutdownTimeout: waitLimit,
     });

@@ -1,4 +1,5 @@
 /** The events that calls publish on `node:diagnostics_channel`, where the runtime has it. */
+import { findBuiltin } from "../builtin.ts";
 import type { Outcome } from "./balancer.ts";
 
 /** The message of "proconsul:attempt". "proconsul:retry" repeats that of the failed attempt. */
@@ -28,7 +29,7 @@ export interface EjectionEvent {
 }
 
 /** @internal */
-export const diagnostics = globalThis.process?.getBuiltinModule?.("node:diagnostics_channel");
+export const diagnostics = findBuiltin("node:diagnostics_channel");
 
 function channelOf<Message>(name: string): { publish(message: Message): void } | undefined {
   return diagnostics?.channel(`proconsul:${name}`);

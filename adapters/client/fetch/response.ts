@@ -4,8 +4,12 @@ export const statusesWithoutBody: readonly number[] = [204, 205, 304];
 
 type ResponseFields = Partial<Pick<Response, "url" | "redirected" | "status" | "type">>;
 
-/** Sets read-only fields of the response, and of each of its clones. */
+/** Returns the response, or a copy, with these read-only fields. Its clones have them too. */
 export function withFields(response: Response, fields: ResponseFields): Response {
+  // The `fetch` of Vercel's runtime defines a `url` that cannot be replaced.
+  const hasFixedUrl = Object.getOwnPropertyDescriptor(response, "url")?.configurable === false;
+  if (hasFixedUrl) return withFields(withHeaders(response, response.headers), fields);
+
   const { clone } = response;
   for (const [name, value] of Object.entries({ ...fields, clone: () => withFields(clone.call(response), fields) }))
     Object.defineProperty(response, name, { value, configurable: true, writable: true });

@@ -1,6 +1,6 @@
 /** One attempt: where it goes, and what its failure proves. */
 import { ConsulError } from "../errors.ts";
-import { delayMax } from "../waiting.ts";
+import { delayMax, linkedAbortController } from "../waiting.ts";
 import type { Endpoint } from "./balancer.ts";
 import { isReplayable, withNativeBody } from "./body.ts";
 import type { FetchClientOptions } from "./types.ts";
@@ -47,11 +47,16 @@ export function createFetchSender({ as, tls }: FetchClientOptions): Sender {
   };
 }
 
+/** Vercel's runtime lacks `AbortSignal.any`. There, a listener lives as long as its signal. */
+function anySignal(signals: AbortSignal[]): AbortSignal {
+  return AbortSignal.any?.(signals) ?? linkedAbortController(...signals).signal;
+}
+
 /** Rejects as `Sender.send` does. No error of workerd or a browser proves that nothing was sent. */
 export async function sendWithFetch(url: string, given: RequestInit, timeout: number): Promise<Response> {
   const limit = new AbortController();
   // The caller's signal must also reach the body, which is read after the call has returned.
-  const signal = given.signal ? AbortSignal.any([given.signal, limit.signal]) : limit.signal;
+  const signal = given.signal ? anySignal([given.signal, limit.signal]) : limit.signal;
   const init = { ...withNativeBody(given), signal };
   // A browser hides the target of a redirect, so only it can follow one. Its workers have no
   // `document`, and workerd imitates most of their other globals.
