@@ -51,7 +51,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: "20.12"
+          node-version: "20.16"
       - run: npm test
 
   all:

@@ -1,8 +1,3 @@
-import { createRequire } from "node:module";
-
-// A program that bundles us into CommonJS has no `import.meta`. Any path finds built-in modules.
-const require = createRequire(import.meta.url ?? process.execPath);
-
 /**
  * Returns a function that loads a built-in module when it is first called. A command such as
  * `consul members` must answer before a person notices a delay. Loading crypto, net or
@@ -11,7 +6,7 @@ const require = createRequire(import.meta.url ?? process.execPath);
 export function lazyBuiltin<Module>(name: `${"node" | "bun"}:${string}`): () => Module {
   let loaded: Module | undefined;
   return () => {
-    loaded ??= require(name) as Module;
+    loaded ??= process.getBuiltinModule(name) as Module;
     return loaded;
   };
 }

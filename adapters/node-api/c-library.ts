@@ -3,7 +3,6 @@
  * call them by their own means, and Node through the library koffi.
  */
 
-import { createRequire, isBuiltin } from "node:module";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { type CFunctions, type CLibrary, type CType, type Signature, signatures } from "./c-signatures.ts";
@@ -69,9 +68,10 @@ function openOnDeno(): CLibrary {
 
 type Koffi = Pick<typeof import("koffi"), "load" | "errno">;
 
-/** The bundler of Next.js follows a direct call, and then fails on the native library. */
-const requireInstalled = (name: string): Koffi => Reflect.apply(createRequire(import.meta.url), undefined, [name]);
+/** Bundlers follow or replace an imported `createRequire`, and cannot bundle a native library. */
+const requireInstalled = (name: string): Koffi => modules().createRequire(import.meta.url)(name);
 
+const modules = lazyBuiltin<typeof import("node:module")>("node:module");
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 // Deno has no types for this module.
@@ -93,7 +93,7 @@ function openWithKoffi(): CLibrary {
 let loadedKoffi: Koffi | undefined;
 
 function koffi(): Koffi {
-  loadedKoffi ??= isBuiltin("node:sea") && sea().isSea() ? embeddedKoffi() : installedKoffi();
+  loadedKoffi ??= modules().isBuiltin("node:sea") && sea().isSea() ? embeddedKoffi() : installedKoffi();
   return loadedKoffi;
 }
 

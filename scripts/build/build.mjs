@@ -4,7 +4,8 @@ import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, wr
 import { basename, join, resolve } from "node:path";
 import { build } from "esbuild";
 import { filesBelow, root } from "../setup/process.mjs";
-import { common, requireBuiltins, trimBarrels } from "./options.mjs";
+import { common, trimBarrels } from "./options.mjs";
+import { builtinsWithoutRequire, markComputedImports } from "./rebundling.mjs";
 
 process.chdir(root);
 const outdir = resolve("dist.new");
@@ -12,15 +13,11 @@ const outdir = resolve("dist.new");
 /** The maps name the files and lines of the sources, whose text would double the package. */
 const sourceMaps = { sourcemap: true, sourcesContent: false };
 
-function addBanner(file) {
+function annotate(file) {
   const code = readFileSync(file);
-  const lines = [
-    // This spares Bun the time and memory to transpile a file again. Bun then reads it as Latin-1.
-    ...(isAscii(code) ? ["// @bun"] : []),
-    // An agent loads about 150 chunks, and few of them need a `require` of their own.
-    ...(/\brequire\b/.test(code) ? [common.banner.js] : []),
-  ];
-  writeFileSync(file, [...lines, code].join("\n"));
+  // This spares Bun the time and memory to transpile a file again. Bun then reads it as Latin-1.
+  const lines = isAscii(code) ? ["// @bun"] : [];
+  writeFileSync(file, [...lines, markComputedImports(code.toString())].join("\n"));
   const map = JSON.parse(readFileSync(`${file}.map`, "utf8"));
   // Bun reads no map without this list.
   const sourcesContent = map.sources.map(() => null);
@@ -74,8 +71,7 @@ const { metafile } = await build({
   ...common,
   ...sourceMaps,
   metafile: true,
-  plugins: [...common.plugins, trimBarrels],
-  define: requireBuiltins,
+  plugins: [...common.plugins, trimBarrels, builtinsWithoutRequire],
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
   entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
@@ -86,7 +82,7 @@ const { metafile } = await build({
   // Node prints the whole line that threw an uncaught error, above its message.
   lineLimit: 200,
 });
-for (const file of Object.keys(metafile.outputs)) if (file.endsWith(".mjs")) addBanner(file);
+for (const file of Object.keys(metafile.outputs)) if (file.endsWith(".mjs")) annotate(file);
 // Jest, and Node before 20.19, cannot `require` an ES module. Jest also refuses `import()`.
 const commonJs = {
   format: "cjs",
@@ -103,7 +99,7 @@ await build({
   entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
   platform: "node",
   // `createRequire` also takes a path, and the client only compares it.
-  define: { "import.meta.url": "__filename", ...requireBuiltins },
+  define: { "import.meta.url": "__filename" },
   minifySyntax: true,
   minifyWhitespace: true,
 });

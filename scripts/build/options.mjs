@@ -20,12 +20,6 @@ export const common = {
   },
 };
 
-/**
- * A `define` for the builds that run on Node, Bun and Deno. The client's portable code gets Node's
- * modules from this function, which Node has only from 20.16 on.
- */
-export const requireBuiltins = { "globalThis.process.getBuiltinModule": "require" };
-
 /** The files that only export names of other files, for plugins. */
 const barrel = /[\\/](?:(?:agent|http)[\\/](?:internal|extension)|plugin[\\/]mod)\.ts$/;
 

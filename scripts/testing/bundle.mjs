@@ -30,7 +30,7 @@ export async function bundleTests(jobs, outdir) {
     },
   };
   // A new clone has esbuild only after its packages have been installed.
-  const [{ build }, { common, requireBuiltins }] = await Promise.all([import("esbuild"), import("../build/options.mjs")]);
+  const [{ build }, { common }] = await Promise.all([import("esbuild"), import("../build/options.mjs")]);
   const { metafile } = await build({
     ...common,
     entryPoints: names.map((name) => ({ in: `job:${name}`, out: `${name}.test` })),
@@ -42,7 +42,7 @@ export async function bundleTests(jobs, outdir) {
     packages: "external",
     metafile: true,
     logLevel: "silent",
-    define: { "process.env.TEST_ROOT": JSON.stringify(root), ...requireBuiltins },
+    define: { "process.env.TEST_ROOT": JSON.stringify(root) },
   });
   const importsOf = (source) => {
     const found = new Set([source]);
