@@ -11,7 +11,9 @@ export const builtinsWithoutRequire = {
   setup(program) {
     program.onResolve({ filter: /^[a-z]/ }, ({ kind, path }) => {
       const isRequiredBuiltin = kind === "require-call" && isBuiltin(path);
-      return isRequiredBuiltin ? { path, namespace: "builtin" } : undefined;
+      // A library may import `createRequire` itself, as jiti does.
+      const hasCreateRequire = path === "node:module" || path === "module";
+      return isRequiredBuiltin || hasCreateRequire ? { path, namespace: "builtin" } : undefined;
     });
     program.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
       contents: `module.exports = process.getBuiltinModule(${JSON.stringify(path)});`,
