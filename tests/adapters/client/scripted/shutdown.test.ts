@@ -234,10 +234,10 @@ itInVirtualTime(
 
 function fakeProcess(test: Cleanup, fields = {}) {
   const exits: number[][] = [];
-  const { env, nextTick } = process;
+  const { env, nextTick, versions } = process;
   const fake = Object.assign(
     new EventEmitter(),
-    { env, nextTick, exits, exit: (code: number) => exits.push([code, now()]) },
+    { env, nextTick, versions, exits, exit: (code: number) => exits.push([code, now()]) },
     fields,
   );
   replace(test, globalThis, { process: fake });
