@@ -3,7 +3,7 @@
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
  *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
- *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines, and the alarm
+ *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines
  *
  * The platform may evict the object at any moment. It holds each answer back until all writes
  * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
@@ -12,6 +12,7 @@
 import { parseOptions } from "../../core/config/arguments.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
 import { isInternalPlugin } from "../../core/plugin/host.ts";
+import type { Alarms } from "../../core/ports/alarms.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type Duration, duration, listOf, type Rules } from "../../core/types/rules.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
@@ -27,7 +28,6 @@ import { withoutCompression } from "../web/uncompressed.ts";
 import { OnDemandAgent } from "./on-demand-agent.ts";
 import type { DurableObjectContext } from "./platform.ts";
 import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromEnv } from "./settings.ts";
-import { SqlAlarms } from "./sql-alarms.ts";
 import { createSqlStore } from "./sql-store.ts";
 
 export type { ConsulVariables } from "./settings.ts";
@@ -35,7 +35,7 @@ export type { ConsulVariables } from "./settings.ts";
 /** A subclass passes these to `super`. */
 export interface ConsulOptions {
   readonly plugins?: readonly AgentPlugin[];
-  /** The time without a request after which the agent stops. Default: 30 s. */
+  /** The time without a request or a running check after which the agent stops. Default: 30 s. */
   readonly idleTime?: Duration;
 }
 
@@ -68,9 +68,8 @@ export class Consul {
     this.#state = state;
     this.#variables = variables;
     this.#hasUi = plugins.some((plugin) => isInternalPlugin(plugin) && plugin.name === "ui");
-    const alarms = new SqlAlarms(state.storage);
     const openStore = async () => createSqlStore(state.storage);
-    const start = () =>
+    const start = (alarms: Alarms) =>
       createEmbeddedAgent(
         {
           createRuntime: (logging) => createRuntimeWithHttpClient({ ...logging, openStore }),
@@ -86,7 +85,7 @@ export class Consul {
           log: (line) => console.log(line),
         },
       ).then(withoutCompression);
-    this.#agent = new OnDemandAgent({ clock: createClock(), alarms, idleTime, start });
+    this.#agent = new OnDemandAgent({ clock: createClock(), storage: state.storage, idleTime, start });
   }
 
   /** Answers 403 without the token, and 500 with the reason if the agent cannot start. */

@@ -4,34 +4,46 @@
  *
  *   asleep ──request or alarm──► starts, and does all that is overdue ──► awake ──idle──► asleep
  */
+import type { Alarms } from "../../core/ports/alarms.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import type { Millis } from "../../core/types/ids.ts";
+import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
-import type { SqlAlarms } from "./sql-alarms.ts";
+import type { SqlStorage } from "./platform.ts";
+import { SqlAlarms } from "./sql-alarms.ts";
 
 /** How long the agent may take for all that is overdue, and the polling interval. */
 const catchUpMax: Millis = 10_000;
 const catchUpPause: Millis = 2;
+/**
+ * An agent that is awake has its own timers, and needs the platform's alarm only to return after an
+ * eviction. Each alarm is billed, so all deadlines within this time share one.
+ */
+const alarmDelayMax: Millis = 10_000;
 
 export interface OnDemandAgentOptions {
   readonly clock: Clock;
-  readonly alarms: SqlAlarms;
+  readonly storage: SqlStorage;
   readonly idleTime: Millis;
-  readonly start: () => Promise<AgentHandle>;
+  readonly start: (alarms: Alarms) => Promise<AgentHandle>;
 }
 
 export class OnDemandAgent {
   readonly #options: OnDemandAgentOptions;
+  readonly #alarms: SqlAlarms;
+  /** The platform's alarm as this object has set it. One from before an eviction is not known. */
+  #alarmAt: EpochMillis = Infinity;
   #agent: Promise<AgentHandle> | undefined;
   /** Resolves when the last agent has let go of the storage. */
   #stopped: Promise<void> = Promise.resolve();
   #uses = 0;
+  readonly #runningChecks = new Set<() => void>();
   #idle: Timer | undefined;
 
   constructor(options: OnDemandAgentOptions) {
     this.#options = options;
+    this.#alarms = new SqlAlarms(options.storage);
   }
 
   fetch(request: Request): Promise<Response> {
@@ -48,16 +60,52 @@ export class OnDemandAgent {
   }
 
   async onAlarm(): Promise<void> {
-    const { alarms, clock } = this.#options;
-    if (alarms.firstDue <= clock.wall()) await this.#use(async () => {});
-    alarms.setAlarm();
+    const { clock } = this.#options;
+    try {
+      if (this.#alarms.firstDue <= clock.wall()) await this.#use(async () => {});
+    } finally {
+      this.#alarmAt = Infinity;
+    }
+
+    const { firstDue } = this.#alarms;
+    const soonest = clock.wall() + alarmDelayMax;
+    const isAsleep = this.#agent === undefined;
+    if (isAsleep) this.#wakeBy(firstDue);
+    // The platform evicts an object that gets no events, even if a check is running.
+    else if (this.#runningChecks.size > 0) this.#wakeBy(soonest);
+    else this.#wakeBy(Math.max(firstDue, soonest));
   }
+
+  /** Never postpones the platform's alarm, because that would cost a write at each heartbeat. */
+  #wakeBy(time: EpochMillis): void {
+    if (time >= this.#alarmAt) return;
+    this.#alarmAt = time;
+    // The platform stores it together with the items, and discards the object if it cannot.
+    void this.#options.storage.setAlarm(Math.ceil(time));
+  }
+
+  readonly #port: Alarms = {
+    get: (name) => this.#alarms.get(name),
+    delete: (name) => this.#alarms.delete(name),
+    set: (name, item, dueMin) => {
+      this.#alarms.set(name, item, dueMin);
+      const isAlarmTooLate = (item.due ?? Infinity) + alarmDelayMax < this.#alarmAt;
+      if (isAlarmTooLate) this.#wakeBy(this.#alarms.firstDue);
+    },
+    keepAwake: () => {
+      const release = this.#hold();
+      this.#runningChecks.add(release);
+      return () => {
+        if (this.#runningChecks.delete(release)) release();
+      };
+    },
+  };
 
   /** After a failure, the next use starts a new agent from the storage. */
   async #use<Result>(act: (agent: AgentHandle) => Promise<Result>): Promise<Result> {
-    const { alarms, start } = this.#options;
+    const { start } = this.#options;
     const release = this.#hold();
-    this.#agent ??= this.#stopped.then(() => alarms.droppingUnclaimed(start));
+    this.#agent ??= this.#stopped.then(() => this.#alarms.droppingUnclaimed(() => start(this.#port)));
     const starting = this.#agent;
     try {
       const agent = await starting;
@@ -73,11 +121,11 @@ export class OnDemandAgent {
 
   /** An alarm may come late. No client may see a lock or a healthy service whose time is over. */
   async #catchUp(agent: AgentHandle): Promise<void> {
-    const { alarms, clock } = this.#options;
+    const { clock } = this.#options;
     const begun = clock.wall();
-    if (alarms.firstDue > begun) return;
+    if (this.#alarms.firstDue > begun) return;
     const deadline = clock.monotonic() + catchUpMax;
-    while (alarms.firstDue <= begun) {
+    while (this.#alarms.firstDue <= begun) {
       if (clock.monotonic() > deadline)
         throw new AgentError("timeout", { message: "The agent is still expiring overdue sessions and checks. Try again" });
       await new Promise<void>((resolve) => void clock.after(catchUpPause, resolve));
@@ -98,8 +146,20 @@ export class OnDemandAgent {
   #sleep(): void {
     if (this.#agent === undefined) return;
     this.#stopped = this.#agent
-      .then((agent) => agent.stop())
+      .then((agent) => this.#stop(agent))
       .catch((error: unknown) => console.error(`The agent failed: ${messageOf(error)}`));
     this.#agent = undefined;
+  }
+
+  async #stop(agent: AgentHandle): Promise<void> {
+    try {
+      this.#alarms.flush();
+    } finally {
+      await agent.stop();
+    }
+
+    // A check that began during the shutdown was cut off. Its stored deadline makes it run again.
+    this.#alarms.load();
+    this.#wakeBy(this.#alarms.firstDue);
   }
 }

@@ -1,60 +1,134 @@
+/**
+ * The agent's deadlines in a Durable Object's SQLite, where each written row is billed.
+ *
+ * An item has a row, which is written when its note changes. A deadline that is only postponed
+ * changes in memory. Once the stored deadline of one item is too early for its owner, a single row,
+ * the checkpoint, takes the deadlines of all items.
+ *
+ * Invariant: a stored deadline is never later than the real one, so an eviction extends no TTL.
+ */
 import type { Alarm, Alarms } from "../../core/ports/alarms.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import type { SqlStorage } from "./platform.ts";
 
-/**
- * The persistent alarms in a Durable Object's SQLite. The alarm is never later than the first item.
- * It may be earlier, because moving it at each renewal would cost a write.
- */
-export class SqlAlarms implements Alarms {
-  readonly #storage: SqlStorage;
+/** The platform refuses rows of more than 2 MB, and a character takes up to three bytes. */
+const checkpointLengthMax = 600_000;
+
+interface Entry {
+  item: Alarm<unknown>;
+  /** The deadline that the next object would find. */
+  storedDue: EpochMillis | undefined;
+  /** The deadline in the item's own row. */
+  readonly rowDue: EpochMillis | undefined;
+  /** The owner accepts any earlier deadline, so only `flush` stores a later one. */
+  isLazy: boolean;
+}
+
+interface Checkpoint {
+  /** Rows with a higher revision are newer than the checkpoint, which does not apply to them. */
+  readonly revision: number;
+  readonly deadlines: readonly (readonly [name: string, due: EpochMillis | undefined])[];
+}
+
+export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
   readonly #sql: SqlStorage["sql"];
-  /** The alarm that this object has set. One from before an eviction is not known. */
-  #alarm: EpochMillis = Infinity;
+  #entries = new Map<string, Entry>();
+  /** Counts the writes of items' rows. */
+  #revision = 0;
   #unclaimed = new Set<string>();
 
   constructor(storage: SqlStorage) {
-    this.#storage = storage;
     this.#sql = storage.sql;
-    this.#sql.exec("CREATE TABLE IF NOT EXISTS alarms (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
-    this.#sql.exec("CREATE INDEX IF NOT EXISTS alarms_by_due ON alarms (due)");
+    // An index would double the cost of each write.
+    this.#sql.exec("CREATE TABLE IF NOT EXISTS alarms (name TEXT PRIMARY KEY, item TEXT) WITHOUT ROWID");
+    this.#sql.exec("CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, content TEXT)");
+    this.load();
   }
 
   /** Infinity if nothing will be due. */
   get firstDue(): EpochMillis {
-    return this.#sql.exec<{ due: number | null }>("SELECT min(due) AS due FROM alarms").toArray()[0]?.due ?? Infinity;
+    let first = Infinity;
+    for (const { item } of this.#entries.values()) first = Math.min(first, item.due ?? Infinity);
+    return first;
   }
 
   get<Note>(name: string): Alarm<Note> | undefined {
     this.#unclaimed.delete(name);
-    const [row] = this.#sql.exec<{ item: string }>("SELECT item FROM alarms WHERE name = ?", name).toArray();
-    return row && JSON.parse(row.item);
+    return this.#entries.get(name)?.item as Alarm<Note> | undefined;
   }
 
-  set<Note>(name: string, item: Alarm<Note>): void {
+  set<Note>(name: string, item: Alarm<Note>, dueMin?: EpochMillis): void {
     this.#unclaimed.delete(name);
-    const query = "INSERT INTO alarms VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET due = ?2, item = ?3 WHERE item <> ?3";
-    this.#sql.exec(query, name, item.due ?? null, JSON.stringify(item));
-    if ((item.due ?? Infinity) < this.#alarm) this.setAlarm();
+    const entry = this.#entries.get(name);
+    const hasSameNote = entry !== undefined && JSON.stringify(entry.item.note) === JSON.stringify(item.note);
+    const storedDue = entry?.storedDue ?? Infinity;
+    const isPostponed = dueMin !== undefined && item.due !== undefined && item.due > storedDue;
+
+    if (hasSameNote && item.due === entry.storedDue) {
+      entry.item = item;
+    } else if (hasSameNote && isPostponed) {
+      entry.item = item;
+      entry.isLazy = dueMin === 0;
+      if (storedDue < dueMin) this.#writeCheckpoint((each) => (each.isLazy ? each.storedDue : each.item.due));
+    } else {
+      this.#writeRow(name, item);
+    }
   }
 
   delete(name: string): void {
     this.#sql.exec("DELETE FROM alarms WHERE name = ?", name);
+    this.#entries.delete(name);
   }
 
-  /** Sets the alarm for the first item. */
-  setAlarm(): void {
-    this.#alarm = this.firstDue;
-    // The platform stores it together with the items, and discards the object if it cannot.
-    if (this.#alarm !== Infinity) void this.#storage.setAlarm(Math.ceil(this.#alarm));
+  /** Stores the deadlines that are only in memory. */
+  flush(): void {
+    const isBehind = [...this.#entries.values()].some(({ item, storedDue }) => item.due !== storedDue);
+    if (isBehind) this.#writeCheckpoint(({ item }) => item.due);
+  }
+
+  /** Replaces the items in memory with the stored ones. */
+  load(): void {
+    const [stored] = this.#sql.exec<{ content: string }>("SELECT content FROM checkpoint").toArray();
+    const checkpoint: Checkpoint = stored === undefined ? { revision: 0, deadlines: [] } : JSON.parse(stored.content);
+    const deadlines = new Map(checkpoint.deadlines);
+    const rows = this.#sql.exec<{ name: string; item: string }>("SELECT name, item FROM alarms").toArray();
+
+    this.#entries = new Map();
+    this.#revision = checkpoint.revision;
+    for (const row of rows) {
+      const { revision = 0, ...written }: Alarm<unknown> & { revision?: number } = JSON.parse(row.item);
+      const due = revision <= checkpoint.revision ? deadlines.get(row.name) : undefined;
+      const item = due === undefined ? written : { ...written, due };
+      this.#entries.set(row.name, { item, storedDue: item.due, rowDue: written.due, isLazy: false });
+      this.#revision = Math.max(this.#revision, revision);
+    }
   }
 
   /** Runs `start`. If it succeeds, drops the items that it has neither read nor written. */
   async droppingUnclaimed<Started>(start: () => Promise<Started>): Promise<Started> {
-    const rows = this.#sql.exec<{ name: string }>("SELECT name FROM alarms").toArray();
-    this.#unclaimed = new Set(rows.map(({ name }) => name));
+    this.#unclaimed = new Set(this.#entries.keys());
     const started = await start();
     for (const name of this.#unclaimed) this.delete(name);
     return started;
+  }
+
+  #writeRow(name: string, item: Alarm<unknown>): void {
+    this.#revision++;
+    const content = JSON.stringify({ ...item, revision: this.#revision });
+    this.#sql.exec("INSERT INTO alarms (name, item) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET item = ?2", name, content);
+    this.#entries.set(name, { item, storedDue: item.due, rowDue: item.due, isLazy: false });
+  }
+
+  #writeCheckpoint(dueOf: (entry: Entry) => EpochMillis | undefined): void {
+    const postponed = [...this.#entries].filter(([, entry]) => dueOf(entry) !== entry.rowDue);
+    const deadlines = postponed.map(([name, entry]) => [name, dueOf(entry)] as const);
+    const content = JSON.stringify({ revision: this.#revision, deadlines } satisfies Checkpoint);
+    if (content.length > checkpointLengthMax) {
+      for (const [name, { item }] of postponed) this.#writeRow(name, item);
+      return;
+    }
+
+    this.#sql.exec("INSERT INTO checkpoint VALUES (1, ?1) ON CONFLICT DO UPDATE SET content = ?1", content);
+    for (const [, entry] of postponed) entry.storedDue = dueOf(entry);
   }
 }

@@ -10,9 +10,15 @@ import type { EpochMillis } from "../types/ids.ts";
  */
 export interface Alarms {
   get<Note>(name: string): Alarm<Note> | undefined;
-  set<Note>(name: string, item: Alarm<Note>): void;
+  /**
+   * `dueMin` saves a write if the item is only postponed: after a crash, it may then have one of
+   * its earlier deadlines, but none before `dueMin`. With 0, any of them is acceptable.
+   */
+  set<Note>(name: string, item: Alarm<Note>, dueMin?: EpochMillis): void;
   /** Harmless when there is no such item. */
   delete(name: string): void;
+  /** Keeps the agent from sleeping until the first call of the returned function. */
+  keepAwake(): () => void;
 }
 
 export interface Alarm<Note> {

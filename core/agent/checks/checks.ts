@@ -172,7 +172,11 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     if (!runsFromAlarm(plan)) return { expires, criticalSince, due: due === Infinity ? undefined : due };
     // Requests wait for an alarm that is due, so a run that has begun moves it at once.
     const nextRun = entry.run === 0 ? entry.at : entry.at + plan.timeout + plan.interval;
-    const counts = { successes: entry.successes, failures: entry.failures };
+    // Results beyond a threshold decide nothing, and counting them would cost a write for each.
+    const counts = {
+      successes: Math.min(entry.successes, plan.successesNeeded),
+      failures: Math.min(entry.failures, plan.failuresNeeded),
+    };
     return { expires, criticalSince, due: Math.min(due, nextRun), nextRun, counts };
   }
 

@@ -133,6 +133,11 @@ export class ChecksDriver {
     this.#keep(definition.id);
   }
 
+  /** True if the runtime's alarms persist the status and the TTL of each check. */
+  get persistsStatuses(): boolean {
+    return this.#options.alarms !== undefined;
+  }
+
   /** Lets the checks go on from their persisted alarms. Called once, when all checks are loaded. */
   resume(): void {
     const { alarms, clock } = this.#options;
@@ -305,15 +310,21 @@ export class ChecksDriver {
     this.#keep(run.id);
     const cancel = new CancelSource();
     this.#cancels.set(run.run, { id: run.id, cancel });
+    const allowSleep = this.#options.alarms?.keepAwake();
     const overdue = this.#options.clock.after(run.timeout + dyingTime, () => {
+      allowSleep?.();
       const outcome: CheckOutcome = { status: "critical", output: timedOutOutput(run.timeout, ""), certain: true };
       this.#feed({ kind: "overdue", run: run.run, outcome });
     });
-    cancel.addEventListener("abort", () => overdue.cancel());
+    cancel.addEventListener("abort", () => {
+      overdue.cancel();
+      allowSleep?.();
+    });
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     // Runs never reject. They end at their timeout if they can.
     void runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel }).then((outcome) => {
       overdue.cancel();
+      allowSleep?.();
       this.#cancels.delete(run.run);
       this.#feed({ kind: "finished", run: run.run, outcome });
       if (cancel.aborted) return;

@@ -1,7 +1,7 @@
 /** The status of a check, and how it is persisted with its alarm while the agent does not run. */
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { Alarms, Clock } from "../../ports/mod.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
 
 export interface CheckTimerState {
   /** The end of the TTL. Undefined if it is over, or if the check has none. */
@@ -19,10 +19,29 @@ export interface PersistedStatus extends CheckTimerState {
   readonly output: string;
 }
 
+/**
+ * A status with wall times. "due" stands for the time of the alarm, so that a result which changes
+ * nothing leaves the note as it is.
+ */
+interface Note extends Omit<PersistedStatus, "due" | "expires" | "nextRun"> {
+  readonly expires: EpochMillis | "due" | undefined;
+  readonly nextRun: EpochMillis | "due" | undefined;
+}
+
+/**
+ * The share of its TTL that a heartbeat is sure to keep in a crash. Above 1/2, it lasts until the
+ * next heartbeat of any steady sender. Below 2/3, senders with three heartbeats per TTL share their
+ * writes.
+ */
+const durableTtlShare = 0.6;
+/** The two clocks are rounded separately, so their difference varies although neither was set. */
+const clockJitterMax: Millis = 2;
+
 /** Takes and gives times of the monotonic clock. */
 export class PersistedStatuses {
   readonly #alarms: Alarms;
   readonly #clock: Clock;
+  #offset: Millis = Infinity;
 
   constructor(alarms: Alarms, clock: Clock) {
     this.#alarms = alarms;
@@ -30,29 +49,51 @@ export class PersistedStatuses {
   }
 
   get(id: string): PersistedStatus | undefined {
-    const note = this.#alarms.get<PersistedStatus>(itemOf(id))?.note;
-    return note && shifted(note, this.#clock.monotonic() - this.#clock.wall());
+    const { due, note } = this.#alarms.get<Note>(itemOf(id)) ?? {};
+    if (note === undefined) return undefined;
+
+    const expires = note.expires === "due" ? due : note.expires;
+    const nextRun = note.nextRun === "due" ? due : note.nextRun;
+    const offset = this.#wallOffset();
+    return { ...note, ...mapTimes({ ...note, due, expires, nextRun }, (time) => time - offset) };
   }
 
   set(id: string, persistedStatus: PersistedStatus): void {
-    const note = shifted(persistedStatus, this.#clock.wall() - this.#clock.monotonic());
-    this.#alarms.set(itemOf(id), { due: note.due as number | undefined, note });
+    const offset = this.#wallOffset();
+    const wallTimes = mapTimes(persistedStatus, (time) => Math.round(time + offset));
+    const { due, expires, nextRun, ...rest } = { ...persistedStatus, ...wallTimes };
+    const abbreviate = (time: EpochMillis | undefined) => (time !== undefined && time === due ? "due" : time);
+    const note: Note = { ...rest, expires: abbreviate(expires), nextRun: abbreviate(nextRun) };
+
+    // Only a TTL must not end much too early. An early run does no harm.
+    const now = this.#clock.wall();
+    const dueMin = expires === undefined ? 0 : now + (expires - now) * durableTtlShare;
+    this.#alarms.set(itemOf(id), { due, note }, dueMin);
   }
 
   delete(id: string): void {
     this.#alarms.delete(itemOf(id));
   }
+
+  /** Ignores jitter, which would make an unchanged time look like a change. */
+  #wallOffset(): Millis {
+    const offset = this.#clock.wall() - this.#clock.monotonic();
+    if (Math.abs(offset - this.#offset) > clockJitterMax) this.#offset = offset;
+    return this.#offset;
+  }
 }
 
 const itemOf = (id: string): string => `check/${id}`;
 
-function shifted(persistedStatus: PersistedStatus, by: Millis): PersistedStatus {
-  const shift = (time: Millis | undefined): Millis | undefined => (time === undefined ? undefined : time + by);
+/** The times of a status, on either clock. */
+type Times = { readonly [Key in "expires" | "criticalSince" | "nextRun" | "due"]?: number | undefined };
+
+function mapTimes(times: Times, convert: (time: number) => number): Required<Times> {
+  const map = (time: number | undefined) => (time === undefined ? undefined : convert(time));
   return {
-    ...persistedStatus,
-    expires: shift(persistedStatus.expires),
-    criticalSince: shift(persistedStatus.criticalSince),
-    nextRun: shift(persistedStatus.nextRun),
-    due: shift(persistedStatus.due),
+    expires: map(times.expires),
+    criticalSince: map(times.criticalSince),
+    nextRun: map(times.nextRun),
+    due: map(times.due),
   };
 }

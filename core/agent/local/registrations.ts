@@ -430,7 +430,7 @@ export class Registrations implements LocalApi {
       this.#deferred.delete(checkId);
     }
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
-    if (ttl > 0 && this.#savesTtlStates)
+    if (ttl > 0 && this.#savesTtlStates && !this.#runner?.persistsStatuses)
       this.#ttlStates.save(checkId, { status, output, expires: this.#options.clock.wall() + ttl });
   }
 

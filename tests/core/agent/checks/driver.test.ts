@@ -5,6 +5,7 @@ import type { ProcessResult } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { memoryAlarms } from "../../../support/memory-alarms.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { Bench, exited, response } from "./bench.ts";
 import { noCheck } from "./script.ts";
@@ -641,7 +642,7 @@ describe("an alias of another node", () => {
 
 describe("checks with persisted alarms", () => {
   /** Returns a function that starts a process `elapsed` after the first, with a new clock. */
-  function restartable(fields: Partial<CheckDefinition>, alarms = new Map()) {
+  function restartable(fields: Partial<CheckDefinition>, alarms = memoryAlarms()) {
     return (elapsed: number, changes: Partial<CheckDefinition> = {}): Bench => {
       const bench = new Bench({ alarms });
       bench.clock.skip(1000);
@@ -655,11 +656,11 @@ describe("checks with persisted alarms", () => {
 
   const deregistering = { serviceId: "web", deregisterCriticalServiceAfter: 60_000 };
   /** The times of the alarms, counted from the first start. */
-  const dueTimes = (alarms: Map<string, { due?: number }>) =>
+  const dueTimes = (alarms: Map<string, { due?: number | undefined }>) =>
     [...alarms.values()].map(({ due }) => due && due - new VirtualClock().wall());
 
   it("a TTL check's alarm is due at its expiry, then at its service's deregistration, and ends with the check", async () => {
-    const alarms = new Map();
+    const alarms = memoryAlarms();
     const bench = restartable({ ttl: 10_000, ...deregistering }, alarms)(0);
     bench.setLocal({ checkId: "plain" });
     for (const id of ["plain", "unregistered"]) bench.add({ id, ttl: 5000 });
@@ -672,7 +673,7 @@ describe("checks with persisted alarms", () => {
   });
 
   it("an HTTP check's alarm moves when a run begins and when it ends, and a TCP check has none", async () => {
-    const alarms = new Map();
+    const alarms = memoryAlarms();
     const bench = restartable({ http: "http://web/", interval: 10_000, timeout: 3000, failuresBeforeCritical: 2 }, alarms)(0);
     await bench.clock.advance(5000);
     assert.deepEqual(dueTimes(alarms), [15_000]);
@@ -683,6 +684,32 @@ describe("checks with persisted alarms", () => {
     assert.deepEqual(dueTimes(alarms), [26_000]);
     bench.add({ id: "c", tcp: "web:80", interval: 1000 });
     assert.deepEqual(dueTimes(alarms), [undefined]);
+  });
+
+  for (const [ending, end] of [
+    ["is overdue", (bench: Bench) => bench.clock.advance(8000)],
+    ["is removed", (bench: Bench) => bench.runner.remove("c")],
+  ] as const)
+    it(`a check that hangs keeps the agent awake until it ${ending}`, async () => {
+      const alarms = memoryAlarms();
+      const bench = restartable({ http: "http://web/", interval: 10_000, timeout: 3000 }, alarms)(0);
+      bench.http = () => new Promise(() => {});
+      await bench.clock.advance(5000);
+      assert.equal(alarms.holds.size, 1);
+      await end(bench);
+      assert.equal(alarms.holds.size, 0);
+    });
+
+  it("a repeated failure leaves the note of a check's alarm unchanged, even if the clocks jitter", async () => {
+    const alarms = memoryAlarms();
+    const bench = restartable({ http: "http://web/", interval: 10_000 }, alarms)(0);
+    bench.http = async () => response(500, "", "");
+    await bench.clock.advance(5000);
+    const note = alarms.get("check/c")?.note;
+    bench.clock.wallOffset += 1;
+    await bench.clock.advance(10_000);
+    assert.equal(bench.results.length, 2);
+    assert.deepEqual(alarms.get("check/c")?.note, note);
   });
 
   for (const [when, ranFor] of [
