@@ -22,12 +22,12 @@ export class KeyValueFileStore implements FileStore {
   }
 
   put(name: string, content: Bytes): Promise<void> {
-    const copy = content.slice();
+    const copy = new Uint8Array(content);
     return this.#inOrder(() => this.#set(name, copy));
   }
 
   append(name: string, content: Bytes): Promise<void> {
-    const copy = content.slice();
+    const copy = new Uint8Array(content);
     return this.#inOrder(async () => this.#set(name, concat([(await this.#store.get(this.#cellOf(name))) ?? emptyBytes, copy])));
   }
 

@@ -2,7 +2,7 @@ import type { HardState, LogEntry, RaftStore, RaftWrite } from "../../core/ports
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import type { LogIndex } from "../../core/types/ids.ts";
-import { type KeyValueStore, sortableNumber } from "./key-value-store.ts";
+import { type KeyValueChanges, type KeyValueStore, sortableNumber } from "./key-value-store.ts";
 
 /** Where the fields of an entry begin in its stored value. */
 const offsets = { index: 0, term: 8, type: 16, data: 17 } as const;
@@ -15,6 +15,8 @@ export class KeyValueRaftStore implements RaftStore {
   /** The log is empty if `#last < #first`. */
   #first: LogIndex = 1;
   #last: LogIndex = 0;
+  /** A change that was rejected may still have been committed, as after a lost connection. */
+  #isRangeUncertain = false;
   #closed = false;
 
   constructor(store: KeyValueStore) {
@@ -34,24 +36,45 @@ export class KeyValueRaftStore implements RaftStore {
 
   async write({ hardState, truncateFrom = Infinity, entries }: RaftWrite): Promise<void> {
     if (this.#closed) throw new AgentError("closed", { message: "Cannot write: the log is closed" });
+    if (this.#isRangeUncertain) await this.#reloadRange();
+
     const changes = this.#removal({ from: truncateFrom, to: this.#last });
     const kept = Math.min(this.#last, truncateFrom - 1);
     const next = entries[0]?.index;
     assert(next === undefined || kept < this.#first || next === kept + 1, "entries continue the log");
     for (const entry of entries) changes.set(nameOf(entry.index), encodeEntry(entry));
     if (hardState !== undefined) changes.set("vote", utf8(JSON.stringify(hardState)).slice());
-    await this.#store.change(changes);
+    await this.#change(changes);
     if (kept < this.#first) this.#first = next ?? this.#first;
     this.#last = entries.at(-1)?.index ?? kept;
   }
 
   async compact(index: LogIndex): Promise<void> {
-    await this.#store.change(this.#removal({ from: this.#first, to: index }));
+    if (this.#isRangeUncertain) await this.#reloadRange();
+
+    await this.#change(this.#removal({ from: this.#first, to: index }));
     this.#first = Math.max(this.#first, index + 1);
   }
 
   async close(): Promise<void> {
     this.#closed = true;
+  }
+
+  async #change(changes: KeyValueChanges): Promise<void> {
+    try {
+      await this.#store.change(changes);
+    } catch (error) {
+      this.#isRangeUncertain = true;
+      throw error;
+    }
+  }
+
+  async #reloadRange(): Promise<void> {
+    const names = await this.#store.names("log/");
+    const indexes = names.map((name) => Number(name.slice("log/".length)));
+    this.#first = indexes[0] ?? 1;
+    this.#last = indexes.at(-1) ?? 0;
+    this.#isRangeUncertain = false;
   }
 
   #removal({ from, to }: { readonly from: LogIndex; readonly to: LogIndex }): Map<string, Bytes | undefined> {

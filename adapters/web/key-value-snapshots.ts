@@ -57,7 +57,7 @@ export class KeyValueSnapshotStore implements SnapshotStore {
     try {
       let size = 0;
       for await (const piece of content) {
-        await this.#store.change(new Map([[pieceName(id, size), piece.slice()]]));
+        await this.#store.change(new Map([[pieceName(id, size), new Uint8Array(piece)]]));
         size += piece.length;
       }
       const meta = { ...head, id, size };

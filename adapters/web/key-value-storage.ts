@@ -5,8 +5,11 @@
  *   vote              the term and the vote           piece/ID/N     a piece of its content
  *   log/INDEX         one entry                       file/NAME      a small file
  */
+import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
+import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { callback, listOf, type Rule, rule, string, typeOf } from "../../core/types/rules.ts";
 import { checkAndStampDataFormat } from "../shared/data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";
 import { KeyValueRaftStore } from "./key-value-log.ts";
@@ -17,7 +20,7 @@ import type { KeyValueStore } from "./key-value-store.ts";
  * Closes the key-value store with the storage, or if it rejects. Its failures are `storage-failed`.
  */
 export async function openKeyValueStorage(given: KeyValueStore, dataDir: string): Promise<Storage> {
-  const store = withAgentErrors(given);
+  const store = checkedKeyValueStore(given);
   try {
     await checkAndStampDataFormat(
       new KeyValueFileStore(store, "format/"),
@@ -42,15 +45,34 @@ export async function openKeyValueStorage(given: KeyValueStore, dataDir: string)
   }
 }
 
-function withAgentErrors(store: KeyValueStore): KeyValueStore {
-  const failed = (act: string) => (cause: unknown) => {
-    throw new AgentError("storage-failed", { message: `Cannot ${act} the agent's data: ${messageOf(cause)}`, cause });
-  };
+/** Checks the methods and the results of a store, which may be a user's plain JavaScript. */
+export function checkedKeyValueStore(store: KeyValueStore): KeyValueStore {
+  for (const method of ["get", "names", "contents", "change", "close"] as const)
+    parseSetting(callback, store?.[method], `"${method}" of the key-value store`);
+
   return {
-    get: (name) => store.get(name).catch(failed("read")),
-    names: (prefix) => store.names(prefix).catch(failed("read")),
-    contents: (prefix) => store.contents(prefix).catch(failed("read")),
-    change: (changes) => store.change(changes).catch(failed("write")),
-    close: () => store.close(),
+    get: (name) => attempt("read", async () => optionalBytes(await store.get(name), "the result of get()")),
+    names: (prefix) => attempt("read", async () => listOf(string)(await store.names(prefix), "the result of names()")),
+    contents: (prefix) => attempt("read", async () => listOf(bytes)(await store.contents(prefix), "the result of contents()")),
+    change: (changes) => attempt("write", () => store.change(changes)),
+    close: () => attempt("close", () => store.close()),
   };
+}
+
+const byteArray = rule<Bytes>("a Uint8Array", (value) => typeOf(value) === "Uint8Array");
+
+/** Database drivers return a Buffer, whose `slice` does not copy as that of Uint8Array does. */
+const bytes: Rule<Bytes> = (value, name) => {
+  const { buffer, byteOffset, length } = byteArray(value, name);
+  return new Uint8Array(buffer, byteOffset, length);
+};
+
+const optionalBytes: Rule<Bytes | undefined> = (value, name) => (value === undefined ? undefined : bytes(value, name));
+
+async function attempt<Result>(verb: string, call: () => Promise<Result>): Promise<Result> {
+  try {
+    return await call();
+  } catch (cause) {
+    throw new AgentError("storage-failed", { message: `Cannot ${verb} the agent's data: ${messageOf(cause)}`, cause });
+  }
 }

@@ -52,7 +52,7 @@ await build({
   entryPoints: {
     web,
     edge,
-    ...Object.fromEntries(["plugin", "features", "unstable"].map((name) => [`web-${name}`, sharing[name]])),
+    ...Object.fromEntries(["plugin", "features", "unstable", "storage"].map((name) => [`web-${name}`, sharing[name]])),
   },
   outdir,
   platform: "browser",

@@ -77,7 +77,7 @@ const layers = {
     ["adapters/compose", "adapters/client/integrations"],
     ["adapters/compose/cluster"],
     ["adapters/node", "adapters/node/launcher", "adapters/bun", "adapters/deno", "adapters/web"],
-    ["adapters/client/mesh", "adapters/edge"],
+    ["adapters/client/mesh", "adapters/edge", "adapters/storage"],
   ],
 };
 

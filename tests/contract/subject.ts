@@ -5,6 +5,8 @@
 import type { Runtime } from "../../core/ports/mod.ts";
 import { it } from "../support/harness.ts";
 
+export { pattern } from "../../adapters/storage/test-data.ts";
+
 export interface Subject<Ports extends keyof Runtime = never> {
   readonly name: string;
   readonly runtime: Runtime & Required<Pick<Runtime, Ports>>;
@@ -62,11 +64,4 @@ export async function rejection(promise: Promise<unknown>): Promise<Error & { re
     return error as Error & { readonly code?: string };
   }
   throw new Error("expected a rejection");
-}
-
-/** Makes `count` bytes, each of which differs from its neighbours. */
-export function pattern(count: number): Uint8Array {
-  const bytes = new Uint8Array(count);
-  for (let at = 0; at < count; at++) bytes[at] = (at * 31 + (at >> 8)) & 255;
-  return bytes;
 }

@@ -3,7 +3,17 @@
  * types, without any other files of this project.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
@@ -15,7 +25,8 @@ import { Page } from "../support/listings.ts";
 import { startMesh } from "../support/mesh.ts";
 import { installPackage } from "../support/packed.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
-import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder, toolModules } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 type Words = readonly [string, ...string[]];
@@ -47,6 +58,48 @@ describe("the npm package", () => {
     const { code, stdout } = await start(program, "node_modules/.bin/consul", "version");
     assert.match(stdout, /^Consul v1\.21\.4\nProconsul v/);
     assert.equal(code, 0);
+  });
+
+  describe("the SQLite example", () => {
+    // Node 20 has no node:sqlite.
+    const node = join(toolModules("node"), ".bin/node");
+    const read = (file: string) => readFileSync(join(app, file), "utf8");
+    before(() => cpSync(join(app, "node_modules/proconsul/examples/sqlite-storage"), app, { recursive: true }));
+
+    it("the storage guide shows the files of the SQLite example", () => {
+      const guide = new Page("docs/guides/storage.md");
+      for (const file of ["server.mjs", "sqlite.test.mjs"]) assert.equal(guide.take(file).trim(), read(file).trim());
+    });
+
+    it("the SQLite example passes the packaged contract tests under node:test and Vitest", async () => {
+      const native = await start([node, "--test-reporter=tap", "sqlite.test.mjs"]);
+      assert.match(native.stdout, /# pass 23\n# fail 0/, native.stderr);
+
+      writeFileSync(join(app, "sqlite.spec.mjs"), read("sqlite.test.mjs").replace("node:test", "vitest"));
+      const vitest = await start([node, join(root, "node_modules/vitest/vitest.mjs"), "run", "--no-color", "sqlite.spec"]);
+      assert.match(vitest.stdout, /Tests +23 passed \(23\)/, vitest.stderr);
+    });
+
+    it("the SQLite example keeps its data across a restart and kill -9, and locks out a second server", async () => {
+      const cwd = temporaryFolder();
+      const words = [...(runtime === "node" ? [node] : program), join(app, "server.mjs")];
+      const inDirectory = ["-c", 'cd "$0" && exec "$@"', cwd, ...words];
+
+      for (const [restarts, signal] of (["SIGINT", "SIGKILL", "SIGINT"] as const).entries()) {
+        const server = startPeer("sh", inDirectory);
+        try {
+          const output = await waitFor(
+            async () => server.output(),
+            (text) => /Start \d+ at/.test(text),
+          );
+          assert.match(output, new RegExp(`Start ${restarts + 1} at http:`));
+          assert.match((await run("sh", inDirectory)).stderr, /database is locked/);
+        } finally {
+          await server.stop(signal);
+        }
+      }
+      assert.deepEqual(readdirSync(join(cwd, "data")), ["consul.db"]);
+    });
   });
 
   it("the npm package depends only on koffi's builds for Windows", () => {

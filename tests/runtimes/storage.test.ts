@@ -10,10 +10,11 @@ import { type FileHandle, type FileSystem, nodeFileSystem } from "../../adapters
 import { openStorage } from "../../adapters/node-api/storage.ts";
 import { memoryStorage } from "../../adapters/shared/memory.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
+import { collect, entry, stream } from "../../adapters/storage/test-data.ts";
+import { testStorage } from "../../adapters/storage/testing.ts";
 import type { LogEntry, RaftWrite, Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { collect, entry, storageContract, stream } from "../contract/storage.ts";
 import { assert, describe, it, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 import { stride } from "../support/repetitions.ts";
@@ -23,10 +24,15 @@ const crypto = createCrypto();
 const temporary = () => mkdtemp(join(tmpdir(), "proconsul-storage-"));
 const openAt = (dataDirectory: string) => openStorage({ dataDirectory, clock, crypto, logger: silent });
 
-storageContract("memory", async () => ({ open: async () => memoryStorage(), survives: false, dispose: async () => {} }));
-storageContract("node:fs", async () => {
-  const directory = await temporary();
-  return { open: () => openAt(directory), survives: true, dispose: () => rm(directory, { recursive: true }) };
+describe("the storage of memory", () => {
+  testStorage(it, async () => ({ open: async () => memoryStorage(), persistent: false, dispose: async () => {} }));
+});
+
+describe("the storage of node:fs", () => {
+  testStorage(it, async () => {
+    const directory = await temporary();
+    return { open: () => openAt(directory), dispose: () => rm(directory, { recursive: true }) };
+  });
 });
 
 async function inTemporary(body: (directory: string) => Promise<void>): Promise<void> {

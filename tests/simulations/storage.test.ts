@@ -3,9 +3,10 @@
  */
 
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { entry } from "../../adapters/storage/test-data.ts";
+import { testStorage } from "../../adapters/storage/testing.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import { entry, storageContract } from "../contract/storage.ts";
 import { SimFiles } from "../simulator/files.ts";
 import { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -13,23 +14,24 @@ import { assert, describe, it } from "../support/harness.ts";
 /**
  * The world's time runs by itself, as fast as possible, because the contract does not control it.
  */
-storageContract("sim", async () => {
-  const world = new World(1);
-  const host = world.host("a");
-  let open = true;
-  const turn = (): void => {
-    if (!open) return;
-    world.step();
-    setImmediate(turn);
-  };
-  turn();
-  return {
-    open: () => host.disk.open(),
-    survives: true,
-    dispose: async () => {
-      open = false;
-    },
-  };
+describe("the storage of sim", () => {
+  testStorage(it, async () => {
+    const world = new World(1);
+    const host = world.host("a");
+    let open = true;
+    const turn = (): void => {
+      if (!open) return;
+      world.step();
+      setImmediate(turn);
+    };
+    turn();
+    return {
+      open: () => host.disk.open(),
+      dispose: async () => {
+        open = false;
+      },
+    };
+  });
 });
 
 /**

@@ -2,9 +2,9 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import { FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
 import { SnapshotFiles } from "../../../adapters/shared/snapshot-files.ts";
+import { collect, stream } from "../../../adapters/storage/test-data.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
-import { collect, stream } from "../../contract/storage.ts";
 import { SimDirectory } from "../../simulator/directory.ts";
 import { SimFiles } from "../../simulator/files.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,4 +1,7 @@
 /** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
+
+import { collect, entry, stream } from "../../../adapters/storage/test-data.ts";
+import { testKeyValueStore } from "../../../adapters/storage/testing.ts";
 import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts";
 import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
@@ -9,8 +12,6 @@ import { compressionContract } from "../../contract/compression.ts";
 import { cryptoContract } from "../../contract/crypto.ts";
 import { logFollowContract } from "../../contract/log-follow.ts";
 import { randomContract } from "../../contract/random.ts";
-import { collect, entry, storageContract, stream } from "../../contract/storage.ts";
-import { pattern } from "../../contract/subject.ts";
 import { telemetryContract } from "../../contract/telemetry.ts";
 import { assert, it } from "../../support/harness.ts";
 import { type Outcome, runCollected } from "./node-test.ts";
@@ -48,16 +49,7 @@ function keyValueStoreContract(name: string, openStore: () => ReturnType<OpenKey
     await store.change(deletionsForKeys(await store.names(prefix)));
     await store.close();
   };
-  storageContract(name, async () => ({ open, survives: true, dispose: () => remove("") }));
-
-  it("web storage stores a value larger than a database row and overwrites it with a small one", async () => {
-    const store = await openStore();
-    for (const length of [5_000_000, 3]) {
-      await store.change(new Map([["large", pattern(length)]]));
-      assert.deepEqual(await store.contents("lar"), [pattern(length)]);
-    }
-    await store.close();
-  });
+  testKeyValueStore(it, async () => ({ open: openStore, dispose: () => remove("") }));
 
   it("web storage reports a missing log entry or snapshot chunk as corruption", async () => {
     const before = await open();

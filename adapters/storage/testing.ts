@@ -1,0 +1,100 @@
+/**
+ * `proconsul/storage/testing`: the contract tests of storage adapters. The built-in adapters pass
+ * the same tests.
+ */
+import { parseSetting } from "../../core/config/arguments.ts";
+import type { Storage } from "../../core/ports/storage.ts";
+import { callback } from "../../core/types/rules.ts";
+import { checkedKeyValueStore, openKeyValueStorage } from "../web/key-value-storage.ts";
+import type { KeyValueStore } from "../web/key-value-store.ts";
+import {
+  type ContractTest,
+  fileStoreContract,
+  keyValueStoreContract,
+  raftStoreContract,
+  snapshotStoreContract,
+} from "./contract.ts";
+
+/** The function `test` or `it` of a test runner, such as `node:test` or Vitest. */
+export type TestFunction = (name: string, body: () => Promise<void>) => unknown;
+
+/** An empty database for one test. */
+export interface StorageFixture<Store> {
+  /** Opens the database. To simulate a restart, a test closes the store and calls this again. */
+  open(): Promise<Store>;
+  /** Deletes the database after the test. */
+  dispose(): Promise<void>;
+  /** Whether the data survive `close`. If not, the tests leave out their restarts. Default: true. */
+  readonly persistent?: boolean;
+}
+
+/**
+ * Registers the tests of a {@link KeyValueStore}, and of the storage that is built on it.
+ *
+ * @param createFixture Called once for each test.
+ * @throws {AgentError} With the code `"config-invalid"` if an argument is not a function.
+ * @example
+ * testKeyValueStore(test, async () => {
+ *   const directory = await mkdtemp(join(tmpdir(), "store-"));
+ *   return { open: () => openSqlite(directory), dispose: () => rm(directory, { recursive: true }) };
+ * });
+ */
+export function testKeyValueStore(test: TestFunction, createFixture: () => Promise<StorageFixture<KeyValueStore>>): void {
+  keyValueStoreContract(withFixture(test, createFixture, async (store) => checkedKeyValueStore(store)));
+  storageContract(withFixture(test, createFixture, (store) => openKeyValueStorage(store, "the test's database")));
+}
+
+/**
+ * Registers the tests of a complete {@link Storage}: its Raft log, snapshots and files.
+ *
+ * @param createFixture Called once for each test.
+ * @throws {AgentError} With the code `"config-invalid"` if an argument is not a function.
+ * @example
+ * testStorage(test, async () => {
+ *   const database = await createTestDatabase();
+ *   return { open: () => openMyStorage(database.url), dispose: () => database.drop() };
+ * });
+ */
+export function testStorage(test: TestFunction, createFixture: () => Promise<StorageFixture<Storage>>): void {
+  storageContract(withFixture(test, createFixture, async (storage) => storage));
+}
+
+function storageContract(it: ContractTest<Storage>): void {
+  raftStoreContract(it);
+  snapshotStoreContract(it);
+  fileStoreContract(it);
+}
+
+/** `adapt` turns the store that a fixture opens into the subject of the tests. */
+function withFixture<Store, Subject extends { close(): Promise<void> }>(
+  test: TestFunction,
+  createFixture: () => Promise<StorageFixture<Store>>,
+  adapt: (store: Store) => Promise<Subject>,
+): ContractTest<Subject> {
+  parseSetting(callback, test, "test");
+  parseSetting(callback, createFixture, "createFixture");
+
+  return (name, body) =>
+    test(name, async () => {
+      const fixture = await createFixture();
+      let subject: Subject | undefined;
+
+      async function close(): Promise<void> {
+        const closing = subject;
+        subject = undefined;
+        await closing?.close();
+      }
+
+      async function reopen(): Promise<Subject> {
+        if (fixture.persistent !== false) await close();
+        subject ??= await adapt(await fixture.open());
+        return subject;
+      }
+
+      try {
+        await body(await reopen(), reopen);
+      } finally {
+        await close().finally(() => fixture.dispose());
+      }
+    });
+}

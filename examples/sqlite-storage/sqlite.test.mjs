@@ -1,0 +1,14 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { testKeyValueStore } from "proconsul/storage/testing";
+import { openSqlite } from "./sqlite.mjs";
+
+testKeyValueStore(test, async () => {
+  const directory = await mkdtemp(join(tmpdir(), "sqlite-"));
+  return {
+    open: () => openSqlite(directory),
+    dispose: () => rm(directory, { recursive: true }),
+  };
+});
