@@ -239,12 +239,27 @@ function formatOf(path: string): "hcl" | "json" | undefined {
   return path.endsWith(".json") ? "json" : undefined;
 }
 
+/**
+ * Explains the error after `npm install` in a configuration directory. Such files are not skipped,
+ * because package.json may just as well define a service with the name "package".
+ */
+function packageFileAdvice(path: string): string {
+  const isPackageFile = /(?:^|[\\/])(?:package|package-lock|npm-shrinkwrap|deno)\.json$/.test(path);
+  if (!isPackageFile) return "";
+
+  return (
+    "\nEvery .json file in a configuration directory is read as configuration. If a package manager wrote this one, " +
+    'move its files and node_modules into the subdirectory "plugins", and name each plugin as "./plugins/node_modules/NAME"'
+  );
+}
+
 function decodeSource(
   source: Source,
   sections: readonly string[],
   warnings: string[],
 ): { readonly settings: Settings; readonly plugins: readonly PluginEntry[] } {
-  const failed = (error: string): AgentError => refuse(`failed to parse ${source.name}: ${error}`);
+  const failed = (error: string): AgentError =>
+    refuse(`failed to parse ${source.name}: ${error}${packageFileAdvice(source.name)}`);
   let raw: HclObject;
   let plugins: readonly PluginEntry[];
   try {

@@ -70,6 +70,50 @@ describe("a plugin in the configuration", () => {
       assert.deepEqual(await folder.load(`plugins "${module}" { config { n = 1 } }`), [{ n: 1 }], module);
   });
 
+  for (const [field, entry] of Object.entries({
+    exports: { exports: "./dist/a.js" },
+    "conditional exports, which override main": { exports: { ".": { import: "./dist/a.js" } }, main: "wrong.js" },
+    main: { main: "dist/a.js" },
+  }))
+    it(`the plugin loader loads a package's directory by its ${field}`, async () => {
+      await using folder = folderWith({
+        "echo/package.json": JSON.stringify({ name: "@me/echo", type: "module", ...entry }),
+        "echo/dist/a.js": `export default ${echo}`,
+        "echo/wrong.js": "throw new Error()",
+      });
+      await refusesEachWritable([folder.at("echo/package.json")], () => folder.load('plugins = ["./echo"]'));
+    });
+
+  it("the plugin loader explains why a directory is not a usable package", async () => {
+    await using folder = folderWith({
+      "unbuilt/package.json": '{ "name": "unbuilt", "exports": "./dist/a.js" }',
+      "unnamed/package.json": '{ "exports": "./a.js" }',
+    });
+    await assert.rejects(folder.load('plugins = ["./unbuilt"]'), /unbuilt has no entry point. Build the package/);
+    await assert.rejects(folder.load('plugins = ["./unnamed"]'), /has "exports" but no "name"/);
+  });
+
+  it("a package manager's file in the configuration directory is reported with the place for packages", async () => {
+    for (const name of ["package.json", "package-lock.json", "npm-shrinkwrap.json", "deno.json"]) {
+      await using folder = folderWith({ [name]: '{ "dependencies": {} }' });
+      const loading = loadConfig({ ...emptySources, devMode: true, files: [folder.at(".")] }, real.host);
+      await assert.rejects(loading, /into the subdirectory "plugins"/);
+    }
+  });
+
+  it("the plugin loader refuses a decorator, and names its line", async () => {
+    await using folder = folderWith({
+      "a.ts": `const same = (method) => method;\nclass A { @same b() {} }\nexport default ${echo}`,
+    });
+    await assert.rejects(folder.load('plugins = ["./a.ts"]'), /does not compile decorators.*a\.ts:2/s);
+  });
+
+  if (!("Deno" in globalThis))
+    it("the plugin loader says that an npm: import needs Deno", async () => {
+      await using folder = folderWith({ "a.ts": 'import "npm:zod";' });
+      await assert.rejects(folder.load('plugins = ["./a.ts"]'), /"npm:zod", because the agent does not run on Deno/);
+    });
+
   it("the plugin loader reports a plugin that is missing, hangs on import or has an invalid block", async () => {
     await using folder = folderWith({
       "short.mjs": 'export default { name: "short", discover: () => [] }',

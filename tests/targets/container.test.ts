@@ -1,11 +1,12 @@
 /** The entry point of the container image, with each form of docs/guides/container.md. */
-import { chmodSync, readdirSync, statSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { before } from "node:test";
 import { Container, missingForContainers, runContainer } from "../support/container.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
+import { pluginPackageFiles } from "../support/plugin-package.ts";
 import { missingProgram, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
@@ -23,7 +24,10 @@ const ownerOf = (...path: string[]): number => statSync(join(...path)).uid;
 /** A folder that only root can enter, with these files. */
 function folderWith(files: Readonly<Record<string, string>> = {}): string {
   const folder = temporaryFolder();
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o644 });
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true, mode: 0o755 });
+    writeFileSync(join(folder, name), text, { mode: 0o644 });
+  }
   return folder;
 }
 
@@ -59,6 +63,12 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
       assert.deepEqual([ownerOf(data, "raft.tar.gz"), ownerOf(data, "proconsul.env")], [0, 0]);
       assert.equal(statSync(join(config, "local.json")).mode & 0o777, 0o600);
     });
+
+  it("a container loads a plugin package from /consul/config/plugins", async (test) => {
+    const volumes = [`${folderWith(pluginPackageFiles)}:/consul/config`];
+    const container = await Container.run(test, { machine, command: ["agent", "-client=0.0.0.0"], volumes });
+    assert.match(JSON.stringify(await container.json("/v1/agent/plugins")), /from-package/);
+  });
 
   it("docker-entrypoint.sh adds no default directories to `consul agent -config-file`", async (test) => {
     const config = folderWith({ "mine.hcl": 'data_dir = "/consul/data/mine"', "other.hcl": "not for this agent" });

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import { builtExecutable } from "../support/executable.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { pluginPackageFiles } from "../support/plugin-package.ts";
 import { missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { bootSystem, missingForSystem, type ThrowawaySystem } from "../support/throwaway-system.ts";
 
@@ -121,6 +122,15 @@ describe("the server packages", { skip }, () => {
     await system.type("systemctl reload consul");
     await system.retry("consul watch -type=checks | grep '/var/hello.*Read-only file system'");
     assert.equal(await unit("MainPID"), pid);
+  });
+
+  it("the systemd service loads a plugin package from /etc/consul.d/plugins", async () => {
+    for (const [name, text] of Object.entries(pluginPackageFiles))
+      await system.type(`umask 022; cd /etc/consul.d; mkdir -p "$(dirname ${name})"; echo '${text}' >${name}`);
+
+    await system.type("runuser -u consul -- consul validate -load-plugins /etc/consul.d; systemctl restart consul");
+    await system.retry("consul plugin list | grep 'from-package.*running'");
+    await system.type("rm -r /etc/consul.d/plugins /etc/consul.d/plugins.hcl");
   });
 
   it("`consul snapshot save` and `restore` work against the systemd service", async () => {

@@ -15,14 +15,31 @@ export async function findModule({ module, namedIn }: PluginEntry): Promise<stri
     if (error.code !== "ENOENT") throw error;
   });
   if (found?.isFile()) return path;
+
   const isPath = module.startsWith(".") || isAbsolute(module);
-  const main = isPath && !found?.isDirectory() ? undefined : (await import("./compiler.ts")).findPackage(module, folder);
+  if (isPath && found?.isDirectory()) return findInDirectory(path);
+  if (isPath) throw new Error(`there is no file ${path}`);
+
+  const main = (await import("./compiler.ts")).findPackage(module, folder);
   if (main !== undefined) {
-    await requireTrustedLookup(isPath ? [path, join(path, "package.json")] : lookupPathsOf(module, folder));
+    await requireTrustedLookup(lookupPathsOf(module, folder));
     return main;
   }
-  if (!isPath && found?.isDirectory()) throw new Error(`no such package is installed. For the directory, write "./${module}"`);
-  throw new Error(`there is no file ${path}${isPath ? "" : `, and no such package is installed in ${folder} or above it`}`);
+
+  if (found?.isDirectory()) throw new Error(`no such package is installed. For the directory, write "./${module}"`);
+  throw new Error(
+    `there is no file ${path}, and no such package is installed in ${folder} or above it. If it is installed elsewhere, name its directory, such as "./plugins/node_modules/${module}"`,
+  );
+}
+
+async function findInDirectory(directory: string): Promise<string> {
+  await requireTrustedLookup([directory, join(directory, "package.json")]);
+
+  const main = (await import("./compiler.ts")).findPackageAt(directory);
+  if (main !== undefined) return main;
+  throw new Error(
+    `the directory ${directory} has no entry point. Build the package, check "exports" or "main" in its package.json, or name a file`,
+  );
 }
 
 /** The entries that decide which file the name of a package stands for. */
