@@ -38,7 +38,8 @@ export async function openResolver(runtime: Runtime, server: string | undefined)
 
 function parseServer(server: string): Address {
   if (parseSocketIp(server) !== undefined) return { host: server, port: dnsPort };
-  const [, bracketed, host = bracketed, port] = /^(?:\[(.+)\]|([\w.-]+))(?::(\d+))?$/.exec(server) ?? [];
+  const [, bracketed, bare, port] = /^(?:\[(.+)\]|([\w.-]+))(?::(\d+))?$/.exec(server) ?? [];
+  const host = bare ?? bracketed;
   if (host === undefined) throw new AgentError("config-invalid", { message: "server must be HOST or HOST:PORT" });
   return { host, port: parsePort(port) ?? dnsPort };
 }

@@ -92,7 +92,9 @@ export class OriginClient {
       try {
         const list: unknown = JSON.parse(json);
         if (Array.isArray(list) && (cursor !== undefined || list.at(-1)?.Kind === "ready")) return list;
-      } catch {} // the parser's error would quote the text, and so perhaps the token
+      } catch {
+        // The parser's error would quote the text, and so perhaps the token.
+      }
       throw failure("its response is not a complete list of changes");
     };
     const age = Number(/^\d{1,13}$/.exec(headers["x-consul-lastcontact"] ?? "")?.[0] ?? 0);

@@ -78,6 +78,9 @@ export const gates = {
       const entries = Object.values(JSON.parse(read("deno.json").text).exports);
       return run([await runtimePath("deno"), "check", "--quiet", "adapters/deno/main.ts", ...entries]);
     },
+    async "the sources pass deno lint"() {
+      return run([await runtimePath("deno"), "lint", "--quiet"]);
+    },
   },
 };
 

@@ -1,16 +1,29 @@
 // Creates the npm package from dist/, which has everything that the program needs, and from the
-// types of its exports. Prints the path of the package.
+// types of its exports. Prints the path of the package. With --unpacked, the package is a directory:
+// that needs no npm, and Deno cannot install a tarball.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { installPackages } from "../setup/packages.mjs";
-import { root, run } from "../setup/process.mjs";
+import { root, run, thisRuntime } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
-import { runScript } from "../setup/runtimes.mjs";
+import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { documentFiles } from "./documents.mjs";
 import { licences } from "./licences.mjs";
 
-const destination = resolve(process.argv[2] ?? ".");
-await runScript("package", () => installPackages({ dev: true }).then(() => prepareProgram("node")), "node");
+const { values: flags, positionals } = parseArgs({ options: { unpacked: { type: "boolean" } }, allowPositionals: true });
+const destination = resolve(positionals[0] ?? ".");
+const unpackedPath = join(destination, "proconsul");
+
+async function prepare() {
+  if (flags.unpacked && existsSync(unpackedPath))
+    throw new Error(`${unpackedPath} already exists. Remove it, or name another directory`);
+
+  await installPackages({ dev: true });
+  await prepareProgram(thisRuntime);
+}
+
+await runScript("package", prepare, flags.unpacked ? thisRuntime : "node");
 mkdirSync(destination, { recursive: true });
 process.chdir(root);
 const out = `.build/package-${process.pid}`;
@@ -73,7 +86,8 @@ try {
   const sources = Object.values(exports).map(({ types }) => types.replace(/^\.\//, ""));
   const files = sources.map((source) => `../../${source}`);
   writeFileSync(join(out, "types.json"), JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include: [], files }));
-  run(process.execPath, ["node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json")]);
+  const [command, ...args] = scriptCommand("node_modules/@typescript/native-preview/bin/tsgo", "-p", join(out, "types.json"));
+  run(command, args);
   for (const source of sources) copyTypes(source.replace(/\.ts$/, ".d.ts"));
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !basename(file).startsWith(".") });
   const documents = documentFiles();
@@ -85,7 +99,7 @@ try {
   const entries = Object.fromEntries(Object.entries(exports).map(([path, entry]) => [path, writeEntry(entry)]));
   const subpathTypes = Object.keys(entries)
     .filter((path) => path !== ".")
-    .map((path) => [basename(path), [entries[path].require.types]]);
+    .map((path) => [path.slice("./".length), [entries[path].require.types]]);
   // Few agents need koffi, such as those on NFS. The adapters for the other two check the version
   // themselves, because a range would stop the installation for users who need no adapter.
   const peerDependencies = { ...optionalDependencies, "@grpc/grpc-js": "*", undici: "*" };
@@ -110,8 +124,15 @@ try {
     files: ["dist", "types", "LICENSES-OF-LIBRARIES.md", ...new Set(documents.map((file) => file.split("/")[0]))],
   };
   writeFileSync(join(out, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
-  run("npm", ["pack", "--silent", `./${out}`, "--pack-destination", destination]);
-  console.log(join(destination, `${name}-${version}.tgz`));
+
+  if (flags.unpacked) {
+    for (const file of ["package.json", ...manifest.files])
+      cpSync(join(out, file), join(unpackedPath, file), { recursive: true });
+    console.log(unpackedPath);
+  } else {
+    run("npm", ["pack", "--silent", `./${out}`, "--pack-destination", destination]);
+    console.log(join(destination, `${name}-${version}.tgz`));
+  }
 } finally {
   rmSync(out, { recursive: true, force: true });
 }

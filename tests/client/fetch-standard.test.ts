@@ -1,9 +1,11 @@
 /** `consul.fetch` as the Fetch standard defines it, where a comparison with `fetch` cannot tell. */
+
 import { createHash } from "node:crypto";
 import { createReadStream, existsSync } from "node:fs";
 import type { RequestListener } from "node:http";
 import { Readable } from "node:stream";
 import { after, before } from "node:test";
+import { fileURLToPath } from "node:url";
 import { deflateRawSync, gzipSync } from "node:zlib";
 // Under the bare name, Bun has a module of its own, without dispatchers.
 import undici from "undici/index.js";
@@ -225,7 +227,7 @@ describe("consul.fetch and the Fetch standard", () => {
     const post = (body: unknown) => site.said("http://names/", { method: "POST", body: body as never });
     const bun = Reflect.get(globalThis, "Bun");
     const form = new FormData();
-    form.append("a", bun?.file(import.meta.filename).slice(0, 1) ?? new File(["a"], "private"), "public");
+    form.append("a", bun?.file(fileURLToPath(import.meta.url)).slice(0, 1) ?? new File(["a"], "private"), "public");
     assert.match(await post(form), /filename="public"/);
     assert.match(await post({ getAll() {}, [Symbol.iterator]: () => [["untagged", "a"]].values() }), /name="untagged"/);
     if (!bun || !existsSync("/proc/version")) return;

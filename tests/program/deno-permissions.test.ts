@@ -65,6 +65,16 @@ const writesKey = (options: object): string => `
   await agent.stop();`;
 
 describe("the library with the permissions of docs/guides/deno.md", () => {
+  it("an embedded agent loads a TypeScript plugin with the documented Deno permissions", async () => {
+    const file = join(temporaryFolder(), "hello.ts");
+    writeFileSync(file, 'export default { name: "hello" as string, setup() {} };', { mode: 0o644 });
+    const flags = merged(...flagsFor("`createAgent` with `listen"), ...flagsFor("plugins"));
+    assertPrints(
+      await runModule(flags, writesKey({ listen: "none", config: { plugins: { [file]: { required: true } } } })),
+      "true",
+    );
+  });
+
   it("the listing that opens the Deno guide runs with the flags of its command", async () => {
     const guide = new Page("docs/guides/deno.md");
     const step = stepsOf(guide.listing("$ deno run"))[0] ?? assert.fail();

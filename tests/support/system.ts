@@ -1,11 +1,13 @@
 /** Programs and folders of the machine. Unlike program.ts, this needs no build of `consul`. */
+
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
 
 /** The root of the clone. A bundle lies in another folder than this file, and gets TEST_ROOT. */
-export const root = process.env["TEST_ROOT"] ?? join(import.meta.dirname, "../..");
+export const root = process.env["TEST_ROOT"] ?? join(fileURLToPath(import.meta.url), "../../..");
 
 // In a terminal, `node --test` sets this, which would colour the output of programs under test.
 delete process.env["FORCE_COLOR"];

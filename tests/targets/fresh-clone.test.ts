@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
+import { Page } from "../support/listings.ts";
 import { plantIn } from "../support/planted-folder.ts";
 import { findProgram, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
@@ -72,6 +73,28 @@ describe("a fresh clone", () => {
       assert.match(stdout, new RegExp(`passed +core/catalog/acl \\(${runtime}\\)`), stderr);
       assert.equal(code, 0);
     });
+
+  it("with only Deno, a project gets the library, passes check and lint, and loads a plugin with an npm: import", async () => {
+    const guide = new Page("docs/guides/deno.md");
+    const app = temporaryFolder();
+    const env = shellWith("deno");
+    async function type(line: string, cwd = app): Promise<string> {
+      const { code, stdout, stderr } = await run("/bin/sh", ["-ec", line], { cwd, env });
+      assert.equal(code, 0, stderr);
+      return stdout;
+    }
+
+    const build = guide.take("deno task package").replace("~/my-app", app);
+    const clone = freshClone();
+    await type(build, clone);
+    await assert.rejects(type(build, clone), /proconsul already exists/);
+
+    for (const file of ["deno.json", "seeds.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
+    writeFileSync(join(app, "app.ts"), guide.take("app.mjs"));
+    await type("deno check; deno lint");
+    assert.match(await type(`deno run --allow-net=127.0.0.1 --allow-sys=hostname app.ts`), /^http:/);
+    assert.equal(await type(guide.take("provider=seeds")), "10.0.0.1\n");
+  });
 
   it("scripts/consul builds again after a source file was edited or added, and not otherwise", async () => {
     const cwd = freshClone();

@@ -50,7 +50,7 @@ export class Tokens {
 
   /** The oldest first. */
   list(): readonly TokenInfo[] {
-    return [...this.#table.rows.values()].map(({ hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
+    return [...this.#table.rows.values()].map(({ hash: _hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
   }
 
   /** Resolves with the token's ID. The refusal does not reveal which infrastructures exist. */

@@ -100,7 +100,7 @@ describe("consul lock", () => {
     ["lock", 1],
     ["semaphore", 2],
   ] as const) {
-    async function held() {
+    const held = async () => {
       const agent = await createAgentUnderTest();
       const contend = () => lock(agent, `-n=${limit}`, "a", "x");
       const holders = Array.from({ length: limit }, contend);
@@ -108,7 +108,7 @@ describe("consul lock", () => {
       const deletion = new Request("http://127.0.0.1/v1/kv/a?recurse", { method: "DELETE" });
       const deleteKeys = () => Promise.resolve(agent.app.fetch(deletion, { host: "127.0.0.1", port: 1 })).then(quiet);
       return { agent, contend, deleteKeys, children: holders.map(({ children }) => only(children)) };
-    }
+    };
 
     it(`consul lock takes a deleted ${kind} after the former children exit, with a higher fencing token`, async () => {
       const { agent, contend, deleteKeys, children } = await held();

@@ -44,7 +44,7 @@ export function Page() {
         {cluster.raft.data ? (
           <Servers cluster={cluster} />
         ) : (
-          <LoadingOrError live={cluster.raft} things={t.things} rule={'operator = "read"'} />
+          <LoadingOrError live={cluster.raft} things={t.things} rule='operator = "read"' />
         )}
         {cluster.raft.data && cluster.state === "leaderless" && <QuorumRecoveryGuide cluster={cluster} />}
         <div class="cols two">
