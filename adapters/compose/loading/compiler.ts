@@ -67,7 +67,11 @@ const options = {
 /** Returns the main file of a package, as a module in `folder` would find it. */
 export function findPackage(name: string, folder: string): string | undefined {
   const url = createJiti(join(folder, "plugins.mjs"), options).esmResolve(name, { try: true });
-  return url === undefined ? undefined : fileURLToPath(url);
+  if (url === undefined) return undefined;
+
+  // Deno also resolves an export whose file is missing.
+  const path = fileURLToPath(url);
+  return existsSync(path) ? path : undefined;
 }
 
 /** Returns the main file of the package in `directory`. As in Node, `exports` overrides `main`. */
