@@ -1,4 +1,4 @@
-/** `proconsul/storage`: the interfaces for keeping an embedded agent's data in your own database. */
+/** `proconsul/storage`: interfaces for keeping an embedded agent's data in your own database. */
 import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";

@@ -24,7 +24,7 @@ export interface StorageFixture<Store> {
   open(): Promise<Store>;
   /** Deletes the database after the test. */
   dispose(): Promise<void>;
-  /** Whether the data survive `close`. If not, the tests leave out their restarts. Default: true. */
+  /** Whether the data survive `close`. If not, the tests skip their restarts. Default: true. */
   readonly persistent?: boolean;
 }
 

@@ -5,11 +5,10 @@
  *   vote              the term and the vote           piece/ID/N     a piece of its content
  *   log/INDEX         one entry                       file/NAME      a small file
  */
-import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { callback, listOf, type Rule, rule, string, typeOf } from "../../core/types/rules.ts";
+import { listOf, type Rule, rule, string, typeOf } from "../../core/types/rules.ts";
 import { checkAndStampDataFormat } from "../shared/data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";
 import { KeyValueRaftStore } from "./key-value-log.ts";
@@ -48,7 +47,8 @@ export async function openKeyValueStorage(given: KeyValueStore, dataDir: string)
 /** Checks the methods and the results of a store, which may be a user's plain JavaScript. */
 export function checkedKeyValueStore(store: KeyValueStore): KeyValueStore {
   for (const method of ["get", "names", "contents", "change", "close"] as const)
-    parseSetting(callback, store?.[method], `"${method}" of the key-value store`);
+    if (typeof store?.[method] !== "function")
+      throw new AgentError("config-invalid", { message: `"${method}" of the key-value store must be a function` });
 
   return {
     get: (name) => attempt("read", async () => optionalBytes(await store.get(name), "the result of get()")),

@@ -51,7 +51,7 @@ module.exports = {
     rule(
       "runtimes know only ports",
       {
-        path: "^adapters/(?!compose/|plugin/|edge/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
+        path: "^adapters/(?!compose/|plugin/|edge/|storage/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
       },
       { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
     ),

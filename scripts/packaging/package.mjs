@@ -1,5 +1,5 @@
 // Creates the npm package from dist/, which has everything that the program needs, and from the
-// types of its exports. Prints the path of the package. With --unpacked, the package is a directory:
+// types of its exports. Prints the path of the package. With --unpacked, it is a directory:
 // that needs no npm, and Deno cannot install a tarball.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
