@@ -372,8 +372,8 @@ console.log(typeof createRendezvous);`;
 
   it("deno.json exports the same entry points as package.json", () => {
     const manifest = (file: string) => JSON.parse(readFileSync(join(root, file), "utf8"));
-    const { ".": onNode, ...others } = manifest("package.json").exports as Record<string, { readonly types: string }>;
-    const types = Object.fromEntries(Object.entries(others).map(([name, entry]) => [name, entry.types]));
-    assert.deepEqual(manifest("deno.json").exports, { ".": onNode?.types.replace("node", "deno"), ...types });
+    const entries = Object.entries<{ readonly types: string }>(manifest("package.json").exports);
+    const sources = entries.map(([name, { types }]) => [name, types.replace("adapters/node/", "adapters/deno/")]);
+    assert.deepEqual(manifest("deno.json").exports, Object.fromEntries(sources));
   });
 });

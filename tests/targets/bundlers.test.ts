@@ -18,7 +18,7 @@ const tarball = execFileSync(join(root, "scripts/package"), [temporaryFolder()],
 
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 const entries = Object.keys(manifest.exports).map((path) => posix.join("proconsul", path));
-const serverOnlyEntries = ["proconsul/cli"];
+const serverOnlyEntries = ["proconsul/cli", "proconsul/storage/testing"];
 const portableEntries = entries.filter((entry) => !serverOnlyEntries.includes(entry));
 
 interface Runtime {

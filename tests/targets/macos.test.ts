@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { signAdHoc, verifySignature } from "../../adapters/compose/build/code-signature.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { missingProgram, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { missingProgram, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 
 describe("the code signature", () => {
   for (const target of ["darwin-x64", "darwin-arm64"])

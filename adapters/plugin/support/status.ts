@@ -48,14 +48,12 @@ export class StatusTracker {
     this.#countsByReason.set(reason, times);
     const shouldLog = times <= errorsLoggedInFull || Number.isInteger(Math.log2(times));
     if (!shouldLog) return;
-    logger
-      .child("agent")
-      .log("error", `Plugin ${reason}`, {
-        plugin: this.name,
-        error: description,
-        ...(times > 1 && { times }),
-        ...locationOf(error),
-      });
+    logger.child("agent").log("error", `Plugin ${reason}`, {
+      plugin: this.name,
+      error: description,
+      ...(times > 1 && { times }),
+      ...locationOf(error),
+    });
   }
 
   /** Like {@link reportError}, for an error that has already been logged. */
