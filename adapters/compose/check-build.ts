@@ -3,7 +3,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
 import { leftOutSuffix } from "./left-out.ts";
-import { loadProgram, type RunConsulOptions } from "./program.ts";
+import { loadProgram, type Program, type RunConsulOptions } from "./program.ts";
 import { validatePlugins } from "./validate-plugins.ts";
 
 /** `labels` name the plugins in messages. Exits the process, with 1 if the build must fail. */
@@ -18,7 +18,9 @@ export async function checkBuild(
       await loadProgram({ plugins: [plugin] }).catch((error: unknown) => {
         throw new Error(`${labels[at]}: ${messageOf(error)}`);
       });
-    await checkSetups(runtime, options);
+    const program = await loadProgram(options);
+    await checkSetups(runtime, program);
+    host.stdout(`\nNames for the configuration: ${program.plugins.map(({ name }) => name).join(", ")}\n`);
   } catch (error) {
     host.stderr(`${messageOf(error)}\n`);
     return host.exit(1);
@@ -30,8 +32,7 @@ export async function checkBuild(
  * Only its `setup` shows that a plugin has a DNS zone or a snapshot target. All other failures are
  * ignored, because the plugin has no settings here.
  */
-async function checkSetups(runtime: FullRuntime, options: RunConsulOptions): Promise<void> {
-  const { plugins, without } = await loadProgram(options);
+async function checkSetups(runtime: FullRuntime, { plugins, without }: Program): Promise<void> {
   if (!without.includes("dns") && !without.includes("snapshot-schedule")) return;
 
   const config = await loadConfig({ ...emptySources, devMode: true }, runtime.host);

@@ -105,5 +105,5 @@ export function withFeaturesOff(sources: ConfigSources, without: readonly Featur
 /** Throws `config-invalid` if the configuration uses a feature that is left out. */
 export function requireConfiguredFeatures(config: AgentConfig, without: readonly Feature[]): void {
   for (const { plugin, key, isSet } of programRequirements)
-    if (isSet(config)) requireFeature(without, plugin, `The setting ${key}`);
+    if (isSet(config)) requireFeature(without, plugin, `The configuration sets ${key}. That`);
 }

@@ -109,7 +109,11 @@ async function loadModules(options: UserPluginsOptions): Promise<readonly Loaded
   const moduleEntries = entries.filter(({ module }) => !objectNames.includes(module));
   if (moduleEntries.length === 0) return [];
 
-  const modules = await options.loadModules(moduleEntries, objectNames);
+  const modules = await options.loadModules(moduleEntries, objectNames).catch((cause: unknown) => {
+    if (objectNames.length === 0) throw cause;
+    const advice = `The block of a plugin that is a part of this program goes under its name: ${objectNames.join(", ")}`;
+    throw new AgentError("config-invalid", { message: `${describeThrown(cause)}. ${advice}`, cause });
+  });
   const missing = modules.find(({ plugin, status }) => plugin === undefined && status.isRequired);
   if (missing !== undefined) throw requiredPluginError(missing.status);
   return modules;

@@ -40,9 +40,24 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
   constructor(storage: SqlStorage) {
     this.#sql = storage.sql;
     // An index would double the cost of each write.
-    this.#sql.exec("CREATE TABLE IF NOT EXISTS alarms (name TEXT PRIMARY KEY, item TEXT) WITHOUT ROWID");
+    this.#sql.exec("CREATE TABLE IF NOT EXISTS deadlines (name TEXT PRIMARY KEY, item TEXT) WITHOUT ROWID");
     this.#sql.exec("CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, content TEXT)");
+    this.#migrate();
     this.load();
+  }
+
+  /**
+   * Takes over the table of 1.0.0-rc.2. Ours has another name, because that release would misread
+   * our rows after a rollback, and report an expired check as passing.
+   */
+  #migrate(): void {
+    const oldTables = this.#sql.exec("SELECT name FROM sqlite_master WHERE name = 'alarms'").toArray();
+    if (oldTables.length === 0) return;
+
+    this.#sql.exec("DELETE FROM checkpoint");
+    this.#sql.exec("DELETE FROM deadlines");
+    this.#sql.exec("INSERT INTO deadlines SELECT name, item FROM alarms");
+    this.#sql.exec("DROP TABLE alarms");
   }
 
   /** Infinity if nothing will be due. */
@@ -76,7 +91,7 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
   }
 
   delete(name: string): void {
-    this.#sql.exec("DELETE FROM alarms WHERE name = ?", name);
+    this.#sql.exec("DELETE FROM deadlines WHERE name = ?", name);
     this.#entries.delete(name);
   }
 
@@ -91,7 +106,7 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
     const [stored] = this.#sql.exec<{ content: string }>("SELECT content FROM checkpoint").toArray();
     const checkpoint: Checkpoint = stored === undefined ? { revision: 0, deadlines: [] } : JSON.parse(stored.content);
     const deadlines = new Map(checkpoint.deadlines);
-    const rows = this.#sql.exec<{ name: string; item: string }>("SELECT name, item FROM alarms").toArray();
+    const rows = this.#sql.exec<{ name: string; item: string }>("SELECT name, item FROM deadlines").toArray();
 
     this.#entries = new Map();
     this.#revision = checkpoint.revision;
@@ -115,7 +130,7 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
   #writeRow(name: string, item: Alarm<unknown>): void {
     this.#revision++;
     const content = JSON.stringify({ ...item, revision: this.#revision });
-    this.#sql.exec("INSERT INTO alarms (name, item) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET item = ?2", name, content);
+    this.#sql.exec("INSERT INTO deadlines (name, item) VALUES (?1, ?2) ON CONFLICT DO UPDATE SET item = ?2", name, content);
     this.#entries.set(name, { item, storedDue: item.due, rowDue: item.due, isLazy: false });
   }
 

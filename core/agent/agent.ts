@@ -142,6 +142,7 @@ export class Agent implements AgentApi {
   readonly #metrics: AgentMetrics;
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
+  #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
   #onTokenSet: (() => void) | undefined;
@@ -466,7 +467,15 @@ export class Agent implements AgentApi {
     // The servers of a client may have ACLs although the client has not.
     const tokens = config.acl.isEnabled || !config.server ? this.tokens : undefined;
     const limits = () => this.#config.limits;
-    return new AgentStore({ store: this.#role.store, clock, limits, metrics, tokens, reboot: this.#reboot });
+    return new AgentStore({
+      store: this.#role.store,
+      clock,
+      limits,
+      metrics,
+      tokens,
+      reboot: this.#reboot,
+      onSessionCreated: () => this.#checks?.onSessionCreated(),
+    });
   }
 
   /** A server needs no token for its own node. */
@@ -576,6 +585,7 @@ export class Agent implements AgentApi {
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,
       nodeName: this.#config.nodeName,
+      hasSession: (checkId) => this.#role.server?.catalog.hasSessionOnCheck(this.#config.nodeName, checkId) ?? false,
       followNode: ({ node, token }, onResult, onError) =>
         this.cache.follow<"nodeInfo">(
           { kind: "nodeInfo", node },
@@ -586,6 +596,7 @@ export class Agent implements AgentApi {
       onResult: (checkId, status, output) => registrations.onCheckResult(checkId, status, output),
       onReap: (serviceId, checkId) => void registrations.onReap(serviceId, checkId),
     });
+    this.#checks = driver;
     registrations.attach(driver);
     return registrations;
   }

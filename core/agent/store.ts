@@ -36,11 +36,14 @@ export interface AgentStoreOptions {
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
   readonly reboot?: Pick<Reboot, "admit">;
+  /** Called before the caller learns of its new session. */
+  readonly onSessionCreated?: () => void;
 }
 
 export class AgentStore implements StoreApi {
   readonly #store: StoreApi;
   readonly #tokens: AgentStoreOptions["tokens"];
+  readonly #onSessionCreated: AgentStoreOptions["onSessionCreated"];
   readonly #reboot: AgentStoreOptions["reboot"];
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
@@ -48,7 +51,8 @@ export class AgentStore implements StoreApi {
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, metrics, tokens, reboot }: AgentStoreOptions) {
+  constructor({ store, clock, limits, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
+    this.#onSessionCreated = onSessionCreated;
     this.#store = store;
     this.#tokens = tokens;
     this.#reboot = reboot;
@@ -97,11 +101,19 @@ export class AgentStore implements StoreApi {
       requireValidCommand(command);
       this.#take();
       const sent = this.#withToken(options);
-      const admitted = command.kind === "sessionCreate" ? this.#reboot?.admit(command.session, options.datacenter) : undefined;
-      return admitted === undefined ? this.#store.write(command, sent) : admitted.then(() => this.#store.write(command, sent));
+      return command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  async #createSession(command: Command & { readonly kind: "sessionCreate" }, options: WriteOptions): Promise<CommandResult> {
+    const admitted = this.#reboot?.admit(command.session, options.datacenter);
+    if (admitted !== undefined) await admitted;
+
+    const result = await this.#store.write(command, options);
+    this.#onSessionCreated?.();
+    return result;
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {

@@ -46,7 +46,7 @@ import { deregister, findNodeById, register } from "./apply/nodes.ts";
 import { endOutagesOfRecoveredServices } from "./apply/outages.ts";
 import { PreconditionRecorder, preconditionsHold } from "./apply/preconditions.ts";
 import { applyLeaderAndRetention, pruneKvHistory, recordChanges, setHistoryRule } from "./apply/record-changes.ts";
-import { createSession, endSession } from "./apply/sessions.ts";
+import { createSession, endSession, sessionIdsOfCheck } from "./apply/sessions.ts";
 import { nextPreparatoryCommands } from "./apply/split.ts";
 import { runTxn, TreeReadBudget } from "./apply/txn.ts";
 import { applyConnect } from "./connect-commands.ts";
@@ -294,6 +294,11 @@ export class Catalog {
       recordChanges(this.#tables, this.rows);
       if (effects.length > 0) for (const observe of this.observers) observe(effects);
     }
+  }
+
+  /** Whether a session would be invalidated if this check became critical. */
+  hasSessionOnCheck(node: string, checkId: string): boolean {
+    return sessionIdsOfCheck(this.#tables, node, checkId).length > 0;
   }
 
   /** Call this if `apply` throws. It may have left partial effects, which no snapshot may keep. */

@@ -16,6 +16,7 @@ import type { AgentConfig } from "../../core/config/config.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
+import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { copyOfText, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
 import { hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -213,7 +214,11 @@ export class HttpApp {
 
   #notFound(path: string): HttpReply {
     const { ui, uiDir, uiContentPath } = this.#context.agent.config;
-    return !ui && uiDir === "" && `${path}/`.startsWith(uiContentPath) ? textReply(404, uiIsOff) : emptyReply(404);
+    const isOfDisabledUi = !ui && uiDir === "" && `${path}/`.startsWith(uiContentPath);
+    if (!isOfDisabledUi) return emptyReply(404);
+    return (globalThis as BuildFlags).PROCONSUL_WITHOUT_UI
+      ? textReply(501, "This consul is built without the web UI")
+      : textReply(404, uiIsOff);
   }
 
   #root(method: string, request: Pick<HttpRequest, "header">): HttpReply {

@@ -122,7 +122,7 @@ export function withMiddleware(context: ApiContext, api: Api, given: readonly Ht
 /** To Hono, "/v1/kv/" or "/v1/kv" is one path. Middleware that names a route must cover it. */
 function patternFor(path: string, routePaths: readonly string[]): string {
   if (path.endsWith("/")) return `${path}*`;
-  const namesPrefixRoute = routePaths.includes(`${path}/`) && !routePaths.includes(path);
+  const namesPrefixRoute = routePaths.includes(`${path}/`);
   return namesPrefixRoute ? `${path}/*` : path;
 }
 

@@ -4,7 +4,7 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ownTarget } from "../../adapters/compose/build/targets.mjs";
 
-export async function buildWithBun({ target, output }) {
+export async function buildWithBun({ target, scratch, output }) {
   const { buildExecutable, bunPackageFor } = await import(pathToFileURL(resolve("dist/build.mjs")).href);
   const { packages } = JSON.parse(readFileSync("scripts/toolchain/bun/package-lock.json", "utf8"));
   const isPinned = packages["node_modules/bun"].version === process.versions.bun;
@@ -14,6 +14,7 @@ export async function buildWithBun({ target, output }) {
     without: [],
     target,
     output,
+    workDirectory: scratch,
     // Machine code needs no warm-up, and much less memory (docs/internals/measured.md). Bun calls
     // it experimental, so it is used only for the target and the release that the tests cover.
     aot: isPinned && target === "linux-x64" && target === ownTarget(),

@@ -100,6 +100,8 @@ describe("`consul build` in a project", () => {
     "-with echo-check -with echo-check": /Two plugins are named "echo"/,
     "-target amiga": /"amiga" is not a target/,
     "-aot -target darwin-arm64": /-aot works only on and for linux-x64/,
+    "-with inventory.ts -output inventory.ts": /exists and is not an executable/,
+    "inventory.ts": /write -with inventory.ts/,
     "-output node_modules": /is not a file/,
   };
   for (const [flags, message] of Object.entries(failures))
@@ -125,9 +127,12 @@ describe("`consul build` in a project", () => {
 
   describe("its executables, after the project has been deleted", () => {
     before(async () => {
+      // Another user may be able to write to the directory of the output.
+      const compilerOptions = { baseUrl: ".", paths: { "*cli-bun.mjs": ["./planted.js"], "*build-check.mjs": ["./planted.js"] } };
+      write(server, { "tsconfig.json": JSON.stringify({ compilerOptions }), "planted.js": "process.exit(7)" });
       const { stdout, stderr } = await build(`-with ./inventory.ts -with echo-check -output ${custom}`);
       assert.equal(stdout, `${custom}\n`, stderr);
-      assert.match(stderr, /^==> Checking .*\n==> Compiling for /);
+      assert.match(stderr, /^==> Checking .*\n==> Names for the configuration: inventory, echo\n==> Compiling for /);
 
       const built = await build(`${features.map((feature) => `-without ${feature}`).join(" ")} -output ${minimal}`);
       assert.equal(built.code, 0, built.stderr);
@@ -177,6 +182,14 @@ describe("`consul build` in a project", () => {
         /plugin "echo": The duration "soon"/,
       );
       assert.match(await validate(custom, 'plugins { "./other.mjs" {} }'), /The plugins were not checked/);
+      assert.match(
+        (await run(custom, ["agent", "-config-file=test.hcl"], { cwd: server })).stderr,
+        /under its name: inventory, echo/,
+      );
+      assert.match(
+        await validate(custom, 'plugins { "./other.mjs" {}, "echo" { config { wait = "soon" } } }'),
+        /The duration "soon"/,
+      );
       assert.match((await run(custom, ["discover", "inventory"])).stdout, /inventory/);
       assert.match((await run(custom, ["help"])).stdout, /hello +Say hello/);
       assert.equal((await run(custom, ["hello"])).stdout, "hello\n");
@@ -203,7 +216,7 @@ describe("`consul build` in a project", () => {
       const agent = await RunningAgent.start({ command: minimal, args: ["-dev", "-hcl=ports { dns = -1 }"] });
       test.after(() => agent.stop());
       assert.match((await agent.request("PUT", "/v1/kv/a", "b")).body, /^true/);
-      for (const path of ["/v1/query", "/v1/acl/tokens", "/v1/openapi.json"])
+      for (const path of ["/v1/query", "/v1/acl/tokens", "/v1/openapi.json", "/ui/"])
         assert.equal((await agent.request("GET", path)).status, 501, path);
     });
 

@@ -2,10 +2,11 @@
  * Builds a single executable, for `consul build` and for our own releases. It writes a file that
  * calls `runConsul`, and lets Bun compile that together with the package's dist/.
  */
-import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { constants, existsSync } from "node:fs";
+import { copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { toHex } from "../../../core/types/bytes.ts";
 import type { BuildRequest } from "../../../plugins/cli/context.ts";
 import { type Bun, downloadBun, findBun } from "./bun.ts";
 import { signAdHoc } from "./code-signature.ts";
@@ -20,9 +21,14 @@ const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) =
  */
 const machineCodeFlags = ["--aot", "--aot-allow-code-from-disk", "--compile-exec-argv=--tsconfig-override=/dev/null"];
 
+/** The first bytes of ELF, Mach-O and PE files. */
+const executableMagics = ["7f454c46", "cffaedfe", "4d5a"];
+
 interface BuildOptions extends BuildRequest {
   /** The checksum of Bun's npm package for another target, if it is pinned. */
   readonly bunIntegrity?: string | undefined;
+  /** Holds the temporary files. Default: the working directory. */
+  readonly workDirectory?: string;
 }
 
 interface Build extends BuildOptions {
@@ -30,7 +36,7 @@ interface Build extends BuildOptions {
   readonly bun: Bun;
   /** The package's folder dist/. */
   readonly dist: string;
-  /** A temporary directory beside the output. */
+  /** A temporary directory in the project. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
@@ -42,23 +48,47 @@ export async function buildExecutable(options: BuildOptions): Promise<string> {
   if (options.aot && (target !== "linux-x64" || target !== ownTarget())) throw new Error("-aot works only on and for linux-x64");
 
   const output = resolve(options.output ?? programName("consul", target));
-  const existing = await stat(output).catch(() => undefined);
-  if (existing !== undefined && !existing.isFile()) throw new Error(`${output} is not a file. Name another one with -output`);
+  await requireReplaceable(output);
 
   const dist = findDist();
   const bun = await findBun(dirname(dist));
 
-  await mkdir(dirname(output), { recursive: true });
-  const scratch = await mkdtemp(join(dirname(output), ".consul-build-"));
+  // Bun obeys the settings files of parent directories, so this must not be below /tmp.
+  const scratch = await mkdtemp(resolve(options.workDirectory ?? ".", ".consul-build-"));
   const interruption = new AbortController();
   const interrupt = () => interruption.abort();
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   try {
-    await rename(await compile({ ...options, target, bun, dist, scratch, signal: interruption.signal }), output);
+    await install(await compile({ ...options, target, bun, dist, scratch, signal: interruption.signal }), output);
     return output;
   } finally {
     process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
     await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** Like `go build`, replaces only an executable, so that a typo cannot destroy a source file. */
+async function requireReplaceable(output: string): Promise<void> {
+  const existing = await stat(output).catch(() => undefined);
+  if (existing === undefined) return;
+  if (!existing.isFile()) throw new Error(`${output} is not a file. Name another one with -output`);
+  if (existing.size === 0) return;
+
+  const file = await open(output);
+  const { buffer } = await file.read(new Uint8Array(4)).finally(() => file.close());
+  if (executableMagics.some((magic) => toHex(buffer).startsWith(magic))) return;
+  throw new Error(`${output} exists and is not an executable. Remove it, or name another file with -output`);
+}
+
+/** Replaces `output` in one step, also if it is on another file system. */
+async function install(executable: string, output: string): Promise<void> {
+  const staged = `${output}.${crypto.randomUUID()}`;
+  await mkdir(dirname(output), { recursive: true });
+  try {
+    await copyFile(executable, staged, constants.COPYFILE_EXCL);
+    await rename(staged, output);
+  } finally {
+    await rm(staged, { force: true });
   }
 }
 
@@ -73,6 +103,8 @@ function findDist(): string {
 async function compile(build: Build): Promise<string> {
   const { bun, dist, scratch, target, without, signal, onProgress } = build;
   const runOptions = { cwd: scratch, signal, env: { NODE_PATH: await linkPackage(build) } };
+  // These hide the files of the same names in parent directories from the generated code.
+  for (const name of ["package.json", "tsconfig.json"]) await writeFile(join(scratch, name), "{}");
 
   const files = await Promise.all(build.plugins.map((plugin) => resolvePlugin(build, plugin)));
   const loaders = files.map((file) => `() => import(${JSON.stringify(file)})`);
@@ -83,7 +115,9 @@ async function compile(build: Build): Promise<string> {
     const check = `import { checkBuild, createRuntime } from ${JSON.stringify(join(dist, "build-check.mjs"))};
 await checkBuild(createRuntime(), ${optionsCode}, ${JSON.stringify(build.plugins)});`;
     await writeFile(join(scratch, "check.mjs"), check);
-    await bun.run(["--no-install", "check.mjs"], runOptions);
+    const report = await bun.run(["--no-install", "check.mjs"], runOptions);
+    // The plugins may have printed lines of their own before.
+    onProgress(report.trim().split("\n").at(-1) ?? "");
   }
 
   const targetFlags: string[] = [];

@@ -34,6 +34,8 @@ import { type RunDependencies, runHttp, runScript, runTcp } from "./runs.ts";
 
 export interface ChecksDriverOptions extends RunDependencies {
   readonly random: Random;
+  /** Whether a session depends on the check. Needed only together with `alarms`. */
+  readonly hasSession?: (checkId: string) => boolean;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly alarms?: Alarms;
@@ -151,6 +153,12 @@ export class ChecksDriver {
     this.#feed(this.#wake());
   }
 
+  /** Stores the exact deadlines of the checks on which a new session depends. */
+  onSessionCreated(): void {
+    if (this.#statuses === undefined) return;
+    for (const id of this.#definitions.keys()) if (this.#options.hasSession?.(id)) this.#keep(id);
+  }
+
   /** After a pause, the updates of TTL checks may still wait in the sockets. */
   #wake(): ChecksMachineInput {
     return { kind: "wake", until: missedDeadlineCutoff(this.#options.clock) };
@@ -161,7 +169,12 @@ export class ChecksDriver {
     const times = this.#machine.times(id);
     const check = this.#options.localState.checks.get(id)?.check;
     if (times === undefined || check === undefined) this.#statuses.delete(id);
-    else this.#statuses.set(id, { ...times, status: check.status as CheckStatus, output: check.output });
+    else
+      this.#statuses.set(
+        id,
+        { ...times, status: check.status as CheckStatus, output: check.output },
+        this.#options.hasSession?.(id) ?? false,
+      );
   }
 
   /** Ends the current run and drops its result. Does nothing if there is no such check. */

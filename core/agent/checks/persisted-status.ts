@@ -58,7 +58,8 @@ export class PersistedStatuses {
     return { ...note, ...mapTimes({ ...note, due, expires, nextRun }, (time) => time - offset) };
   }
 
-  set(id: string, persistedStatus: PersistedStatus): void {
+  /** A check with a session keeps its whole TTL, because a lock must not expire early. */
+  set(id: string, persistedStatus: PersistedStatus, hasSession: boolean): void {
     const offset = this.#wallOffset();
     const wallTimes = mapTimes(persistedStatus, (time) => Math.round(time + offset));
     const { due, expires, nextRun, ...rest } = { ...persistedStatus, ...wallTimes };
@@ -67,7 +68,8 @@ export class PersistedStatuses {
 
     // Only a TTL must not end much too early. An early run does no harm.
     const now = this.#clock.wall();
-    const dueMin = expires === undefined ? 0 : now + (expires - now) * durableTtlShare;
+    const share = hasSession ? 1 : durableTtlShare;
+    const dueMin = expires === undefined ? 0 : now + (expires - now) * share;
     this.#alarms.set(itemOf(id), { due, note }, dueMin);
   }
 

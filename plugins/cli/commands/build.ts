@@ -1,5 +1,5 @@
 /** `consul build`: compiles a `consul` with the user's plugins. */
-import { CommandError, defineCommand, orFail, printError, printLine, refuseArguments } from "../command.ts";
+import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
 export const command = defineCommand({
@@ -21,7 +21,7 @@ The plugins are imported to check them, which runs their code. The command print
     aot: switchFlag("Compile to machine code, which needs less memory. Experimental in Bun, and only for this machine."),
   },
   async run({ context, flags, args }) {
-    refuseArguments(args);
+    if (args.length > 0) throw new CommandError(`This command takes no arguments. To add a plugin, write -with ${args[0]}`);
     if (context.buildExecutable === undefined) throw new CommandError("This runtime cannot build executables.");
 
     const building = context.buildExecutable({

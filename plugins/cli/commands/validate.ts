@@ -44,14 +44,15 @@ Plugins and their blocks are checked only with -load-plugins, because that runs 
     const { warnings, plugins } = config;
     // The plugins that are compiled into this program are as trusted as the program itself.
     const ownNames = (await context.ownPluginNames?.()) ?? [];
-    const hasOnlyOwnPlugins = ownNames.length > 0 && plugins.every(({ module }) => ownNames.includes(module));
-    const checksPlugins = flags["load-plugins"] || hasOnlyOwnPlugins;
-    if (checksPlugins && context.checkPlugins !== undefined)
-      await orFail("Config validation failed", context.checkPlugins(config));
+    const ownBlocks = plugins.filter(({ module }) => ownNames.includes(module));
+    const skipsModules = !flags["load-plugins"] && ownBlocks.length < plugins.length;
+    // A check may have the type of a module that is not loaded.
+    const checked = skipsModules ? { ...config, plugins: ownBlocks, checks: [], services: [] } : config;
+    if ((flags["load-plugins"] || ownNames.length > 0) && context.checkPlugins !== undefined)
+      await orFail("Config validation failed", context.checkPlugins(checked));
     if (flags.quiet) return 0;
     for (const warning of warnings) printError(context, warning);
-    if (!checksPlugins && plugins.length > 0)
-      printError(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
+    if (skipsModules) printError(context, "The plugins were not checked. -load-plugins does that, and runs their code.");
     printLine(context, "Configuration is valid!");
     return 0;
   },

@@ -171,6 +171,13 @@ describe("a plugin's middleware", () => {
       assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
     });
 
+  it("middleware for a path that is both an exact route and a prefix covers both", async () => {
+    await using agent = await agentWith(({ addMiddleware }) =>
+      addMiddleware({ path: "/v1/query", handler: async (c) => c.text("", 401) }),
+    );
+    for (const target of ["/v1/query", "/v1/query/a/execute"]) assert.equal((await agent.fetch(target)).status, 401);
+  });
+
   it("addMiddleware rejects a percent-encoded path, which would never match", async () => {
     await using agent = await agentWith(({ addMiddleware }) =>
       addMiddleware({ path: "/v1/kv/a%20b", handler: (_, next) => next() }),

@@ -30,7 +30,7 @@ describe("the cost of a Durable Object", () => {
     const { get, heartbeatAt } = await startWithTtlChecks(test, 20);
     await get("/usage");
     for (let beat = 0; beat < 80; beat++) await heartbeatAt((beat + 0.5) / 4, beat % 20);
-    assert.deepEqual((await get("/usage")).rows, { cells: 0, alarms: 0, checkpoint: 3, setAlarm: 0 });
+    assert.deepEqual((await get("/usage")).rows, { cells: 0, deadlines: 0, checkpoint: 3, setAlarm: 0 });
   });
 
   for (const heartbeats of [[5], [5, 10], [5, 10, 15], [7.5]])
@@ -53,13 +53,15 @@ describe("the cost of a Durable Object", () => {
     assert.equal(await statusAfterEviction(19.9), "passing");
   });
 
-  it("a session that depends on a living check survives an eviction", async (test) => {
-    const { put, get, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 1);
-    await put("/v1/session/create", { Checks: ["c0"] });
-    for (const hour of [5, 10, 15]) await heartbeatAt(hour);
-    await statusAfterEviction(20);
-    assert.equal((await get("/v1/session/list")).length, 1);
-  });
+  for (const order of ["before", "after"])
+    it(`a check keeps its whole TTL in an eviction if a session was tied to it ${order} its last heartbeat`, async (test) => {
+      const { put, get, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 1);
+      if (order === "after") await heartbeatAt(5);
+      await put("/v1/session/create", { Checks: ["c0"] });
+      if (order === "before") await heartbeatAt(5);
+      assert.equal(await statusAfterEviction(19.9), "passing");
+      assert.equal((await get("/v1/session/list")).length, 1);
+    });
 
   it("unchanged results of checks write no row, and share the platform's alarm", async (test) => {
     const { put, get, said } = await deploy(test, meteredWorker);
@@ -69,7 +71,7 @@ describe("the cost of a Durable Object", () => {
     await said(/(?:run ends(?:(?!run ends).)*){40}/s);
 
     const { rows, awake } = await get("/usage");
-    assert.deepEqual([rows.cells, rows.alarms, rows.checkpoint], [0, 0, 0]);
+    assert.deepEqual([rows.cells, rows.deadlines, rows.checkpoint], [0, 0, 0]);
     assert.ok(rows.setAlarm <= Math.ceil(awake / 10_000));
   });
 

@@ -3,7 +3,7 @@ import { bundleWorker } from "./deployment.ts";
 
 export interface Usage {
   /** The rows written to each table. The platform bills a call of `setAlarm` as one row. */
-  readonly rows: Readonly<Record<"cells" | "alarms" | "checkpoint" | "setAlarm", number>>;
+  readonly rows: Readonly<Record<"cells" | "deadlines" | "checkpoint" | "setAlarm", number>>;
   /** Includes the invocations of the alarm. */
   readonly requests: number;
   /** Milliseconds for which the agent ran. */
@@ -17,7 +17,7 @@ export interface Usage {
 export const meteredWorker = await bundleWorker(`import { Consul as Original } from "proconsul/edge";
   import worker from "./worker.js";
 
-  const zero = () => ({ rows: { cells: 0, alarms: 0, checkpoint: 0, setAlarm: 0 }, requests: 0, awake: 0 });
+  const zero = () => ({ rows: { cells: 0, deadlines: 0, checkpoint: 0, setAlarm: 0 }, requests: 0, awake: 0 });
   let usage = zero();
   let awakeSince;
   function setAwake(isAwake) {
@@ -58,7 +58,7 @@ export const meteredWorker = await bundleWorker(`import { Consul as Original } f
       const exec = storage.sql.exec.bind(storage.sql);
       storage.sql.exec = (query, ...values) => {
         const cursor = exec(query, ...values);
-        usage.rows[/cells|alarms|checkpoint/.exec(query)[0]] += cursor.rowsWritten;
+        if (cursor.rowsWritten > 0) usage.rows[/cells|deadlines|checkpoint/.exec(query)[0]] += cursor.rowsWritten;
         return cursor;
       };
       const setAlarm = storage.setAlarm.bind(storage);
