@@ -474,7 +474,7 @@ export class Agent implements AgentApi {
       metrics,
       tokens,
       reboot: this.#reboot,
-      onSessionCreated: () => this.#checks?.onSessionCreated(),
+      onSessionCreated: () => this.#checks?.onNewSessions(),
     });
   }
 
@@ -538,6 +538,8 @@ export class Agent implements AgentApi {
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onFullSyncNeeded: () => {
+        // One cause is a restore, which can bring sessions back.
+        this.#checks?.onNewSessions();
         this.#reboot.retryNow();
         this.#antiEntropy.syncFull();
       },

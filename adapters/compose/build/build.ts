@@ -3,7 +3,7 @@
  * calls `runConsul`, and lets Bun compile that together with the package's dist/.
  */
 import { constants, existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
+import { access, copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { toHex } from "../../../core/types/bytes.ts";
@@ -22,7 +22,7 @@ const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) =
 const machineCodeFlags = ["--aot", "--aot-allow-code-from-disk", "--compile-exec-argv=--tsconfig-override=/dev/null"];
 
 /** The first bytes of ELF, Mach-O and PE files. */
-const executableMagics = ["7f454c46", "cffaedfe", "4d5a"];
+const executableMagics = ["7f454c46", "cffaedfe", "cafebabe", "4d5a"];
 
 interface BuildOptions extends BuildRequest {
   /** The checksum of Bun's npm package for another target, if it is pinned. */
@@ -52,6 +52,9 @@ export async function buildExecutable(options: BuildOptions): Promise<string> {
 
   const dist = findDist();
   const bun = await findBun(dirname(dist));
+
+  await mkdir(dirname(output), { recursive: true });
+  await access(dirname(output), constants.W_OK);
 
   // Bun obeys the settings files of parent directories, so this must not be below /tmp.
   const scratch = await mkdtemp(resolve(options.workDirectory ?? ".", ".consul-build-"));
@@ -83,7 +86,6 @@ async function requireReplaceable(output: string): Promise<void> {
 /** Replaces `output` in one step, also if it is on another file system. */
 async function install(executable: string, output: string): Promise<void> {
   const staged = `${output}.${crypto.randomUUID()}`;
-  await mkdir(dirname(output), { recursive: true });
   try {
     await copyFile(executable, staged, constants.COPYFILE_EXCL);
     await rename(staged, output);

@@ -9,7 +9,7 @@ import type { PluginScope } from "../support/scope.ts";
 export interface PluginMiddleware {
   /**
    * A path pattern of Hono, such as "/v1/kv/*". As for a route, "/v1/kv/" also matches all paths
-   * below it. Default: all paths.
+   * below it, and so does "/v1/kv", because it names that route. Default: all paths.
    */
   readonly path?: string;
   /**

@@ -153,10 +153,18 @@ export class ChecksDriver {
     this.#feed(this.#wake());
   }
 
-  /** Stores the exact deadlines of the checks on which a new session depends. */
-  onSessionCreated(): void {
+  /** Stores the exact deadlines of the checks on which new or restored sessions depend. */
+  onNewSessions(): void {
     if (this.#statuses === undefined) return;
-    for (const id of this.#definitions.keys()) if (this.#options.hasSession?.(id)) this.#keep(id);
+    for (const id of this.#definitions.keys()) if (this.#mayInvalidateSession(id)) this.#keep(id);
+  }
+
+  /** An alias check passes the status of other checks on to its sessions. */
+  #mayInvalidateSession(id: string): boolean {
+    const { hasSession = () => false } = this.#options;
+    if (hasSession(id)) return true;
+    if (!this.#machine.hasAliases) return false;
+    return [...this.#definitions.values()].some((check) => (check.aliasNode || check.aliasService) && hasSession(check.id));
   }
 
   /** After a pause, the updates of TTL checks may still wait in the sockets. */
@@ -173,7 +181,7 @@ export class ChecksDriver {
       this.#statuses.set(
         id,
         { ...times, status: check.status as CheckStatus, output: check.output },
-        this.#options.hasSession?.(id) ?? false,
+        this.#mayInvalidateSession(id),
       );
   }
 

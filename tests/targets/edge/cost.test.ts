@@ -63,6 +63,26 @@ describe("the cost of a Durable Object", () => {
       assert.equal((await get("/v1/session/list")).length, 1);
     });
 
+  it("a check keeps its whole TTL in an eviction if a session depends on it through an alias", async (test) => {
+    const { put, get, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 0);
+    await put("/v1/agent/service/register", { Name: "web", Check: { CheckID: "c0", TTL: "15h", Status: "passing" } });
+    await put("/v1/agent/check/register", { Name: "alias", AliasService: "web", Status: "passing" });
+    await put("/v1/session/create", { Checks: ["alias"] });
+    await heartbeatAt(5);
+    assert.equal(await statusAfterEviction(19.9), "passing");
+    assert.equal((await get("/v1/session/list")).length, 1);
+  });
+
+  it("a check keeps its whole TTL in an eviction if a restore has brought its session back", async (test) => {
+    const { put, get, send, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 1);
+    await put("/v1/session/create", { Checks: ["c0"] });
+    const snapshot = await (await send("/v1/snapshot")).arrayBuffer();
+    await put(`/v1/session/destroy/${(await get("/v1/session/list"))[0].ID}`);
+    await heartbeatAt(5);
+    assert.equal((await send("/v1/snapshot", { method: "PUT", body: snapshot })).status, 200);
+    assert.equal(await statusAfterEviction(19.9), "passing");
+  });
+
   it("unchanged results of checks write no row, and share the platform's alarm", async (test) => {
     const { put, get, said } = await deploy(test, meteredWorker);
     for (let at = 0; at < 10; at++) await put("/v1/agent/check/register", { ...slowCheck, ID: `c${at}` });
