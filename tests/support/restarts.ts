@@ -13,8 +13,7 @@ import { waitFor, waitLimit } from "./wait-limit.ts";
 /** By default no heartbeat comes in a test, so an instance that was wrongly removed stays away. */
 const source = `import os from "node:os";
 import { createClient } from "${pathToFileURL(join(root, "dist/client-mesh.mjs"))}";
-const { status, hostname, agents, isOldNode, logsChecks, ...options } = JSON.parse(process.env.OPTIONS);
-if (isOldNode) process.getBuiltinModule = undefined;
+const { status, hostname, agents, logsChecks, ...options } = JSON.parse(process.env.OPTIONS);
 if (hostname) os.hostname = () => hostname;
 function check() {
   if (logsChecks) console.log("checked");
@@ -29,7 +28,6 @@ const crashes: Record<string, readonly [object, object, statuses?: string[]]> = 
   "the default ID": [{}, {}],
   "the same ID and a further check": [{ id: "same", checks: [{ id: "left", ttl: "1h" }] }, { id: "same" }],
   "another ID": [{ id: "old" }, { id: "new" }],
-  "another port, on Node before 20.16": [{ port: 81, isOldNode: true }, { isOldNode: true }],
   "another port": [{ port: 81 }, {}],
   "another host name, as in a container": [{ hostname: "other" }, {}],
   "a check that the program had passed": [

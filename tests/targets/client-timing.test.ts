@@ -144,13 +144,13 @@ describe("client.lock", () => {
   });
 
   it("client.lock rejects a key that holds data, unless a previous lock holder left it", async () => {
-    const lockOver = (Flags: number) => {
-      const before = [respond([{ Value: btoa("data"), Flags }])];
+    const lockOver = (flags: bigint) => {
+      const before = [new Response(`[{"Value":"${btoa("data")}","Flags":${flags}}]`)];
       const agent = granting(() => silence);
       return stage((url, init) => (init.method === "GET" && before.pop()) || agent(url, init)).consul.lock("k", () => "held");
     };
-    await assert.rejects(lockOver(0), /would erase the value of "k"/);
-    assert.equal(await lockOver(Number(0x2ddccbc058a50c18n)), "held");
+    await assert.rejects(lockOver(0n), /would erase the value of "k"/);
+    assert.equal(await lockOver(0x2ddccbc058a50c18n), "held");
   });
 
   it("client.lock reports the lock as lost when a session renewal returns 404", async () => {

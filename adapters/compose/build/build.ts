@@ -104,7 +104,8 @@ function findDist(): string {
 
 async function compile(build: Build): Promise<string> {
   const { bun, dist, scratch, target, without, signal, onProgress } = build;
-  const runOptions = { cwd: scratch, signal, env: { NODE_PATH: await linkPackage(build) } };
+  const env = build.plugins.length > 0 ? { NODE_PATH: await linkPackage(build) } : {};
+  const runOptions = { cwd: scratch, signal, env };
   // These hide the files of the same names in parent directories from the generated code.
   for (const name of ["package.json", "tsconfig.json"]) await writeFile(join(scratch, name), "{}");
 
