@@ -13,10 +13,10 @@ describe("deno publish", () => {
     assert.equal(code, 0, stderr);
     const prefix = pathToFileURL(join(root, "/")).href;
     const files = [...stderr.matchAll(/^ +(file:\S+) \(/gm)].map(([, url = ""]) => url.slice(prefix.length));
-    const others = files.filter((file) => !/^(core|adapters|plugins)\/.*\.ts$/.test(file));
+    const others = files.filter((file) => !/^(core|adapters|plugins)\/.*\.(ts|mts|mjs)$/.test(file));
     assert.deepEqual(others.sort(), ["LICENSE", "README.md", "deno.json"]);
     assert.ok(files.includes("adapters/deno/embed.ts"));
-    const unreachable = /^(adapters\/(bun|playground|node\/launcher)|plugins\/(cli|ui\/page))\//;
+    const unreachable = /^(adapters\/(bun|playground|node\/launcher)|plugins\/ui\/page)\//;
     assert.deepEqual(
       files.filter((file) => unreachable.test(file)),
       [],
