@@ -70,7 +70,6 @@ describe("the commands of plugins", () => {
     assert.equal((await withTools("consul needy -key a")).code, 7);
     assert.equal((await withTools("consul code")).code, 3);
     const failures = {
-      stall: /never settled/,
       throw: /^Error: broken\n$/,
       needy: /-key is required/,
       "needy -key a b": /Too many arguments/,
@@ -81,6 +80,14 @@ describe("the commands of plugins", () => {
       assert.equal(code, 1);
     }
   });
+
+  // Deno does not exit by itself in this case, so the command waits there like any other.
+  if (process.env["CONSUL_RUNTIME"] !== "deno")
+    it("a plugin's command whose promise can never settle fails instead of exiting with 0", async () => {
+      const { code, stderr } = await withTools("consul stall");
+      assert.match(stderr, /never settled/);
+      assert.equal(code, 1);
+    });
 
   it("a plugin's commands appear in the help and in shell completion", async () => {
     assert.match((await withTools("consul help")).stdout, /Commands of plugins\n\n +tools .*\n +needy +Summary of needy/);
