@@ -74,9 +74,8 @@ export const gates = {
     "the npm package passes publint and Are the Types Wrong": lintPackage,
   },
   deno: {
-    async "Deno reads the sources"() {
-      const entries = Object.values(JSON.parse(read("deno.json").text).exports);
-      return run([await runtimePath("deno"), "check", "--quiet", "adapters/deno/main.ts", ...entries]);
+    async "the sources pass deno check"() {
+      return run([await runtimePath("deno"), "check", "--quiet"]);
     },
     async "the sources pass deno lint"() {
       return run([await runtimePath("deno"), "lint", "--quiet"]);
