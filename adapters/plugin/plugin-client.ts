@@ -30,6 +30,7 @@ const noClusterMessages = [
 ];
 /** A session needs a healthy node, which the leader registers shortly after the agent joins. */
 const nodeNotRegistered = /Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state/;
+const quotedText = /"(?:[^"\\]|\\.)*"/g;
 
 export function createPluginClient(scope: PluginScope, token: string, isInSetup: () => boolean): InProcessClient {
   const { internals, status, stopping } = scope;
@@ -44,7 +45,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
 
   const sendWithRetries: Interceptor = async (send, signal) => {
     // `start` is called only once, so its calls wait for as long as it takes.
-    const isOfStart = status.state === "starting";
+    const isCalledInStart = status.state === "starting";
     const deadline = clock.monotonic() + clusterWaitMax;
 
     for (let delay = retryDelayMin; ; delay = Math.min(2 * delay, retryDelayMax)) {
@@ -54,11 +55,11 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
         if (stopping.aborted || !(error instanceof ConsulError)) throw error;
 
         const isOverdue = clock.monotonic() > deadline;
-        if (isOverdue && !isOfStart) throw error;
+        if (isOverdue && !isCalledInStart) throw error;
 
         if (isTooEarly(error)) {
           if (isOverdue) reportWait("is waiting for the cluster", error);
-        } else if (isOfStart && isUnknownToken(error)) {
+        } else if (isCalledInStart && isUnknownToken(error)) {
           // In a new cluster, the operator can create the token only once the servers run.
           reportWait("is waiting for its token to be created", error);
         } else throw error;
@@ -86,7 +87,9 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
   return createInProcessClient(internals, { token, intercept, onError });
 }
 
-function isTooEarly({ message }: ConsulError): boolean {
+function isTooEarly(error: ConsulError): boolean {
+  // An error can quote a key or a name, which may contain any of these messages.
+  const message = error.message.replace(quotedText, "");
   return noClusterMessages.some((text) => message.includes(text)) || nodeNotRegistered.test(message);
 }
 

@@ -56,6 +56,15 @@ describe("the client of a plugin", () => {
     await assert.rejects(unknown.kv.put("mine", "a"), /ACL not found/);
   });
 
+  it("a plugin's start does not wait after a denial that quotes the message of an outage", async () => {
+    await using agent = await agentWith(({ consul }) => ({ start: () => consul.kv.put("No cluster leader", "b") }), {
+      config: aclConfig,
+      overrides: skipDelays(5000),
+    });
+    const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
+    assert.match(lastError!.message, /^failed to start: .*Permission denied.*"No cluster leader"/);
+  });
+
   it("a plugin's start waits until its token has been created, and says so", async () => {
     const token = crypto.randomUUID();
     await using agent = await agentWith(({ consul }) => ({ start: () => consul.kv.put("a", "b") }), {
