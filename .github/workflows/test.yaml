@@ -29,8 +29,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # A gate reads the subjects of commits.
-          fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:

@@ -1,7 +1,8 @@
 /** The built-in features that a custom `consul` can leave out, and the errors for using one. */
 import type { AgentConfig } from "../../core/config/config.ts";
-import { allChecksOf } from "../../core/config/definitions/definitions.ts";
+import { allChecksOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
+import type { Hooks } from "../../core/plugin/hooks.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { listOf, string } from "../../core/types/rules.ts";
 import { type Requirement, requirements } from "./required-plugins.ts";
@@ -49,9 +50,15 @@ const defaultsWhenLeftOut: Partial<Record<Feature, readonly [key: string, value:
 
 const checksIn = ({ checks, services }: AgentConfig) => [...checks, ...services.flatMap(allChecksOf)];
 
+/** Proxies and native services get their certificates from the local agent. */
+function usesServiceMesh({ sidecar, kind, connectNative }: ServiceDefinition): boolean {
+  return sidecar !== undefined || kind !== "" || connectNative;
+}
+
 /** An embedded agent has only the common `requirements`, because it may run without sockets. */
 const programRequirements: readonly Requirement[] = [
   ...requirements,
+  { plugin: "connect", key: "a service of the service mesh", isSet: ({ services }) => services.some(usesServiceMesh) },
   { plugin: "ui", key: "ui_config.enabled or -ui", isSet: ({ ui, uiDir }) => ui || uiDir !== "" },
   { plugin: "dns", key: "ports.dns", isSet: ({ ports }) => ports.dns >= 0 },
   { plugin: "dns", key: "recursors", isSet: ({ recursors }) => recursors.length > 0 },
@@ -86,10 +93,10 @@ export function parseWithout(given: unknown, name: string): readonly Feature[] {
 
 export const leftOutSuffix = "which this consul is built without";
 
-/** Throws `config-invalid` if the feature is left out. `user` is the subject of the message. */
-export function requireFeature(without: readonly string[], feature: string, user: string): void {
+/** Throws `config-invalid` if the feature is left out. `subject` begins the message. */
+export function requireFeature(without: readonly string[], feature: string, subject: string): void {
   if (without.includes(feature))
-    throw new AgentError("config-invalid", { message: `${user} needs the feature "${feature}", ${leftOutSuffix}` });
+    throw new AgentError("config-invalid", { message: `${subject} needs the feature "${feature}", ${leftOutSuffix}` });
 }
 
 /** Turns the left-out features off by default, and keeps their keys known for a clear error. */
@@ -106,4 +113,15 @@ export function withFeaturesOff(sources: ConfigSources, without: readonly Featur
 export function requireConfiguredFeatures(config: AgentConfig, without: readonly Feature[]): void {
   for (const { plugin, key, isSet } of programRequirements)
     if (isSet(config)) requireFeature(without, plugin, `The configuration sets ${key}. That`);
+}
+
+/** Makes an agent refuse the registration of a service that needs a left-out feature. */
+export function refuseUnsupportedServices(hooks: Hooks, without: readonly Feature[]): void {
+  if (!without.includes("connect")) return;
+
+  hooks.onFilter("registerService", (service) => {
+    if (!usesServiceMesh(service)) return service;
+    const message = `The service "${service.name}" uses the service mesh. That needs the feature "connect", ${leftOutSuffix}`;
+    throw new AgentError("not-supported", { message });
+  });
 }

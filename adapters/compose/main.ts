@@ -50,8 +50,8 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
     compression: runtime.compression,
     processes: runtime.processes,
     ownPluginNames: options?.plugins?.length ? async () => (await program()).plugins.map(({ name }) => name) : undefined,
-    requireFeature: async (feature, user) =>
-      (await import("./left-out.ts")).requireFeature(options?.without ?? [], feature, user),
+    requireFeature: async (feature, subject) =>
+      (await import("./left-out.ts")).requireFeature(options?.without ?? [], feature, subject),
     builtInPlugins: async () => (await import("./presets.ts")).loadBuiltInPlugins(options?.without),
     async checkFeatures(sources) {
       if (options?.without?.length)

@@ -36,7 +36,7 @@ import { duplicateWindow } from "../shared/stop-events.ts";
 import { banner } from "./banner.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
-import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
+import { type Feature, refuseUnsupportedServices, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
 import type { AgentPlugin, PreparedPlugins } from "./user-plugins.ts";
@@ -204,7 +204,7 @@ interface Start {
   readonly onEnd: (code: number, failure?: string) => void;
 }
 
-async function start({ runtime }: RunAgentOptions, parts: Start): Promise<Agent> {
+async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): Promise<Agent> {
   const { prepared, readConfig, sources, config, createServer, files, states, onEnd } = parts;
   const { host, logger } = runtime;
   const agent = await openAgent({
@@ -222,6 +222,7 @@ async function start({ runtime }: RunAgentOptions, parts: Start): Promise<Agent>
     onEnd,
     onJoined: () => states.joined(),
   });
+  refuseUnsupportedServices(agent.hooks, without);
   host.stdout(banner(config, agent.nodeId));
   logger.openGate();
   await agent.start();

@@ -84,7 +84,7 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
         token: settings.token ?? "",
         status,
         clock: runtime.clock,
-        requireFeature: (feature, user) => requireFeature(without, feature, user),
+        requireFeature: (feature, subject) => requireFeature(without, feature, subject),
         onFatal,
       }),
     );

@@ -61,8 +61,8 @@ export interface CliContext {
   readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
   /** The names of the user's plugins that are a part of this program. Absent if there are none. */
   readonly ownPluginNames?: (() => Promise<readonly string[]>) | undefined;
-  /** Rejects if this program is built without the feature. `user` is the subject of the message. */
-  readonly requireFeature?: (feature: string, user: string) => Promise<void>;
+  /** Rejects if this program is built without the feature. `subject` begins the message. */
+  readonly requireFeature?: (feature: string, subject: string) => Promise<void>;
   /** Rejects if a configuration uses a feature that this program is built without. */
   readonly checkFeatures?: (sources: ConfigSources) => Promise<void>;
   /** For `consul build`. Resolves with the path of the executable. */

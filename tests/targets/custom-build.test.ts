@@ -220,9 +220,35 @@ describe("`consul build` in a project", () => {
         assert.equal((await agent.request("GET", path)).status, 501, path);
     });
 
+    it("an executable refuses to register services and checks that need a left-out feature", async (test) => {
+      const agent = await RunningAgent.start({
+        command: minimal,
+        args: ["-dev", "-enable-script-checks", "-hcl=ports { dns = -1 }"],
+      });
+      test.after(() => agent.stop());
+      const docker = { Name: "a", DockerContainerID: "a", Args: ["true"], Interval: "1s" };
+      const registrations = [
+        ["check", { Name: "a", OSService: "a", Interval: "1s" }, "os-service-check"],
+        ["service", { Name: "web", Check: { OSService: "a", Interval: "1s" } }, "os-service-check"],
+        ["check", docker, "docker-check"],
+        ["service", { Name: "web", Port: 80, Connect: { SidecarService: {} } }, "connect"],
+        ["service", { Name: "web", Port: 80, Connect: { Native: true } }, "connect"],
+        ["service", { Name: "a", Port: 80, Kind: "connect-proxy", Proxy: { DestinationServiceName: "web" } }, "connect"],
+      ] as const;
+
+      for (const [kind, definition, feature] of registrations) {
+        const { status, body } = await agent.request("PUT", `/v1/agent/${kind}/register`, JSON.stringify(definition));
+        assert.equal(status, 501, body);
+        assert.match(body, new RegExp(`"${feature}"`));
+      }
+      assert.equal((await agent.request("PUT", "/v1/agent/service/register", '{ "Name": "plain" }')).status, 200);
+      assert.deepEqual(Object.keys(JSON.parse((await agent.request("GET", "/v1/agent/services")).body)), ["plain"]);
+    });
+
     it("an executable rejects each setting and command that needs a left-out feature, including acl.enabled", async () => {
       const settings = {
         acl: "acl { enabled = true }",
+        connect: 'service { name = "web", port = 80, connect { sidecar_service {} } }',
         ui: "ui_config { enabled = true }",
         dns: "ports { dns = 53 }",
         "auto-join": 'retry_join = ["provider=mdns"]',

@@ -12,8 +12,8 @@ export interface PluginScope {
   readonly status: StatusTracker;
   /** Aborted when the plugin begins to stop, and when its `setup` or `start` has failed. */
   readonly stopping: Cancel;
-  /** Throws if the program is built without the feature. `user` is the subject of the message. */
-  requireFeature(feature: string, user: string): void;
+  /** Throws if the program is built without the feature. `subject` begins the message. */
+  requireFeature(feature: string, subject: string): void;
   /** Resolves with whether the plugin is running. Waits up to 5 s for one that is starting. */
   waitUntilRunning(): Promise<boolean>;
   /** Like {@link waitUntilRunning}, but also true for a plugin that has run and then stopped. */

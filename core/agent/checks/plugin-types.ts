@@ -1,7 +1,8 @@
 /** Finds the plugin's type for a check, and decides whether the check may use it. */
-import { reservedCheckTypes } from "../../config/definitions/check-kind.ts";
+import { checkKind, reservedCheckTypes } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckOutcome, CheckProblem, InternalCheckType, RunLimits } from "../../plugin/check-types.ts";
+import { AgentError } from "../../types/errors.ts";
 import { unsupportedOutcome } from "./runs.ts";
 
 export interface PluginCheckTypesOptions {
@@ -10,8 +11,11 @@ export interface PluginCheckTypesOptions {
   readonly allowedRemotely: readonly string[];
 }
 
-/** The kinds that have Consul's keys and a built-in plugin, with their names in messages. */
-const builtInTitles = { docker: "Docker", os_service: "OS service" };
+/** The kinds that have Consul's keys and a built-in plugin. */
+const builtInKinds = {
+  docker: { title: "Docker", plugin: "docker-check" },
+  os_service: { title: "OS service", plugin: "os-service-check" },
+};
 
 export class PluginCheckTypes {
   readonly #options: PluginCheckTypesOptions;
@@ -33,9 +37,21 @@ export class PluginCheckTypes {
     return "run" in found ? found.run(check, limits) : { status: "critical", output: found.message, certain: true };
   }
 
-  runBuiltIn(kind: keyof typeof builtInTitles, check: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+  /** Throws `not-supported` if the check needs a built-in plugin that this agent lacks. */
+  requireBuiltIn(check: CheckDefinition): void {
+    const kind = checkKind(check);
+    if (kind !== "docker" && kind !== "os_service") return;
+    if (this.#options.types().some(({ name }) => name === kind)) return;
+
+    const { title, plugin } = builtInKinds[kind];
+    throw new AgentError("not-supported", {
+      message: `${title} checks need the plugin "${plugin}", and this agent runs without it`,
+    });
+  }
+
+  runBuiltIn(kind: keyof typeof builtInKinds, check: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
     const type = this.#options.types().find(({ name }) => name === kind);
-    return type?.run(check, limits) ?? Promise.resolve(unsupportedOutcome(builtInTitles[kind]));
+    return type?.run(check, limits) ?? Promise.resolve(unsupportedOutcome(builtInKinds[kind].title));
   }
 
   async #problemOf(check: CheckDefinition): Promise<CheckProblem | undefined> {

@@ -265,7 +265,7 @@ export class Registrations implements LocalApi {
     const definition = id === idOf(filtered) ? filtered : { ...filtered, id };
     const fields = serviceFields(definition);
     const checks = checksOf(definition, fields);
-    for (const check of checks) requireScriptAllowed(check, from, this.#options.config());
+    for (const check of checks) this.#requireKindAllowed(check, from);
     if (invalidDnsName.test(fields.service)) {
       this.#options.logger.log(
         "warn",
@@ -324,11 +324,16 @@ export class Registrations implements LocalApi {
   /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
   #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: SidecarPortUsage["services"]): CheckDefinition {
     const definition = { ...given, id: idOf(given) };
-    requireScriptAllowed(definition, from, this.#options.config());
+    this.#requireKindAllowed(definition, from);
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
       throw rejected(`ServiceID "${definition.serviceId}" does not exist`);
     }
     return definition;
+  }
+
+  #requireKindAllowed(check: CheckDefinition, from: "remote" | "file"): void {
+    requireScriptAllowed(check, from, this.#options.config());
+    if (from === "remote") this.#options.pluginTypes.requireBuiltIn(check);
   }
 
   #deregisterCheck(files: FileChanges, id: string): void {

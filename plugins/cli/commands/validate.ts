@@ -12,7 +12,7 @@ Checks configuration files together, as one agent would read them: their syntax,
 its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
 checked. Files that only hold services or checks need the others beside them.
 
-Plugins and their blocks are checked only with -load-plugins, because that runs their code as you. They are set up, but not started.`,
+Plugins from files and packages are checked only with -load-plugins, because that runs their code as you. Plugins that are compiled in are always checked. They are set up, but not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
