@@ -474,7 +474,7 @@ export class Agent implements AgentApi {
       metrics,
       tokens,
       reboot: this.#reboot,
-      onSessionCreated: () => this.#checks?.onNewSessions(),
+      onSessionCreated: () => this.#checks?.persistSessionChecks(),
     });
   }
 
@@ -539,7 +539,7 @@ export class Agent implements AgentApi {
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onFullSyncNeeded: () => {
         // One cause is a restore, which can bring sessions back.
-        this.#checks?.onNewSessions();
+        this.#checks?.persistSessionChecks();
         this.#reboot.retryNow();
         this.#antiEntropy.syncFull();
       },
@@ -587,7 +587,10 @@ export class Agent implements AgentApi {
       outputMaxSize: () => this.#config.checkOutputMaxSize,
       localState: this.#localState,
       nodeName: this.#config.nodeName,
-      hasSession: (checkId) => this.#role.server?.catalog.hasSessionOnCheck(this.#config.nodeName, checkId) ?? false,
+      sessions: {
+        index: () => this.#role.server?.catalog.sessionsIndex ?? 0,
+        hasSession: (checkId) => this.#role.server?.catalog.hasSessionOnCheck(this.#config.nodeName, checkId) ?? false,
+      },
       followNode: ({ node, token }, onResult, onError) =>
         this.cache.follow<"nodeInfo">(
           { kind: "nodeInfo", node },

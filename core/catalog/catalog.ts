@@ -296,6 +296,11 @@ export class Catalog {
     }
   }
 
+  /** The index at which a session was last created or ended. */
+  get sessionsIndex(): LogIndex {
+    return this.#tables.maxIndex(topics.sessions);
+  }
+
   /** Whether a session would be invalidated if this check became critical. */
   hasSessionOnCheck(node: string, checkId: string): boolean {
     return sessionIdsOfCheck(this.#tables, node, checkId).length > 0;

@@ -15,6 +15,7 @@
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2
  *               plugin-types.ts  those of plugins  alias.ts
  *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
+ *   session-checks.ts     the checks that must keep their whole TTL there
  *
  * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
  * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the

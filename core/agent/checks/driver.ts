@@ -11,7 +11,7 @@ import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { AgentError } from "../../types/errors.ts";
-import type { EpochMillis, Millis } from "../../types/ids.ts";
+import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
 import {
@@ -31,11 +31,12 @@ import { PersistedStatuses } from "./persisted-status.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import type { PluginCheckTypes } from "./plugin-types.ts";
 import { type RunDependencies, runHttp, runScript, runTcp } from "./runs.ts";
+import { findSessionChecks, type SessionsInput } from "./session-checks.ts";
 
 export interface ChecksDriverOptions extends RunDependencies {
   readonly random: Random;
-  /** Whether a session depends on the check. Needed only together with `alarms`. */
-  readonly hasSession?: (checkId: string) => boolean;
+  /** Needed only together with `alarms`. */
+  readonly sessions?: SessionsInput;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly alarms?: Alarms;
@@ -86,6 +87,8 @@ export class ChecksDriver {
   readonly #waiting: { set(value: number): void };
   /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
   #statuses: PersistedStatuses | undefined;
+  /** Valid until the sessions' index or a definition changes. */
+  #sessionChecks: { readonly index: LogIndex; readonly ids: ReadonlySet<string> } | undefined;
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #poll: Timer | undefined;
@@ -133,6 +136,8 @@ export class ChecksDriver {
     if (plan.kind === "alias") this.#followIfRemote(definition);
     this.#feed({ kind, plan });
     this.#keep(definition.id);
+    // The new definition may tie an existing session to further checks.
+    this.persistSessionChecks();
   }
 
   /** True if the runtime's alarms persist the status and the TTL of each check. */
@@ -153,18 +158,25 @@ export class ChecksDriver {
     this.#feed(this.#wake());
   }
 
-  /** Stores the exact deadlines of the checks on which new or restored sessions depend. */
-  onNewSessions(): void {
+  /** Stores the exact deadlines of the checks on which sessions depend, in case some are new. */
+  persistSessionChecks(): void {
     if (this.#statuses === undefined) return;
-    for (const id of this.#definitions.keys()) if (this.#mayInvalidateSession(id)) this.#keep(id);
+    // A restore can change the sessions without changing their index.
+    this.#sessionChecks = undefined;
+    for (const id of this.#sessionCheckIds()) this.#keep(id);
   }
 
-  /** An alias check passes the status of other checks on to its sessions. */
-  #mayInvalidateSession(id: string): boolean {
-    const { hasSession = () => false } = this.#options;
-    if (hasSession(id)) return true;
-    if (!this.#machine.hasAliases) return false;
-    return [...this.#definitions.values()].some((check) => (check.aliasNode || check.aliasService) && hasSession(check.id));
+  /** The checks whose failure can invalidate a session. */
+  #sessionCheckIds(): ReadonlySet<string> {
+    const { sessions } = this.#options;
+    if (sessions === undefined) return new Set();
+
+    const index = sessions.index();
+    if (this.#sessionChecks?.index !== index) {
+      const ids = findSessionChecks([...this.#definitions.values()], sessions, this.#aliasInput);
+      this.#sessionChecks = { index, ids };
+    }
+    return this.#sessionChecks.ids;
   }
 
   /** After a pause, the updates of TTL checks may still wait in the sockets. */
@@ -181,7 +193,7 @@ export class ChecksDriver {
       this.#statuses.set(
         id,
         { ...times, status: check.status as CheckStatus, output: check.output },
-        this.#mayInvalidateSession(id),
+        this.#sessionCheckIds().has(id),
       );
   }
 
@@ -189,6 +201,7 @@ export class ChecksDriver {
   remove(id: string): void {
     this.#cancel(id);
     this.#definitions.delete(id);
+    this.#sessionChecks = undefined;
     this.#feed({ kind: "remove", id });
     this.#keep(id);
   }

@@ -18,12 +18,45 @@ async function startWithTtlChecks(test: TestContext, count: number, variables: o
     await edge.killAndRestart();
     await edge.get(`/hours/${hour}`);
     const checks: Record<string, string>[] = await edge.get("/v1/health/state/any");
-    return checks.find(({ CheckID }) => CheckID === "c0")!.Status!;
+    return checks.find(({ CheckID }) => CheckID === "c0")?.Status ?? "deregistered";
   }
   return Object.assign(edge, { heartbeatAt, statusAfterEviction });
 }
 
 const slowCheck = { Name: "slow", Type: "slow", Interval: "1s" };
+const ttlCheck = { CheckID: "c0", TTL: "15h", Status: "passing" };
+const lastingCheck = { CheckID: "held", TTL: "100h", Status: "passing" };
+const reapingCheck = { ...ttlCheck, DeregisterCriticalServiceAfter: "1m" };
+const web = { Name: "web", Check: ttlCheck };
+
+function aliasService(name: string, target: string) {
+  return { Name: name, Check: { CheckID: name, AliasService: target, Status: "passing" } };
+}
+
+/** The check "c0" belongs to the node, unless one of the services takes it over. */
+const indirectDependencies = {
+  "an alias of its service": { services: [web, aliasService("held", "web")], session: { Checks: ["held"] } },
+  "an alias of a service on its node": {
+    services: [{ Name: "db" }, aliasService("held", "db")],
+    session: { NodeChecks: ["held"] },
+  },
+  "a chain of aliases with a cycle": {
+    services: [
+      { Name: "web", Checks: [ttlCheck, { CheckID: "back", AliasService: "web", Status: "passing" }] },
+      aliasService("proxy", "WEB"),
+      aliasService("held", "proxy"),
+    ],
+    session: { ServiceChecks: [{ ID: "HELD" }] },
+  },
+  "the deregistration of its service": {
+    services: [{ Name: "web", Checks: [reapingCheck, lastingCheck] }],
+    session: { Checks: ["held"] },
+  },
+  "the deregistration of its service's sidecar": {
+    services: [{ Name: "web", Port: 80, Check: reapingCheck, Connect: { SidecarService: { Check: lastingCheck } } }],
+    session: { Checks: ["held"] },
+  },
+};
 
 describe("the cost of a Durable Object", () => {
   it("20 TTL checks with staggered heartbeats write one shared row for each round", async (test) => {
@@ -63,14 +96,66 @@ describe("the cost of a Durable Object", () => {
       assert.equal((await get("/v1/session/list")).length, 1);
     });
 
-  it("a check keeps its whole TTL in an eviction if a session depends on it through an alias", async (test) => {
+  for (const [link, { services, session }] of Object.entries(indirectDependencies))
+    it(`a check keeps exactly its TTL in an eviction if a session depends on it through ${link}`, async (test) => {
+      const { put, get, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 1);
+      for (const service of services) await put("/v1/agent/service/register", service);
+      await put("/v1/session/create", session);
+      await heartbeatAt(5);
+
+      assert.equal(await statusAfterEviction(19.9), "passing");
+      assert.equal((await get("/v1/session/list")).length, 1);
+
+      assert.notEqual(await statusAfterEviction(20.1), "passing");
+      assert.deepEqual(await get("/v1/session/list"), []);
+    });
+
+  it("a check keeps its whole TTL in an eviction if the check of a session has become its alias", async (test) => {
     const { put, get, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 0);
-    await put("/v1/agent/service/register", { Name: "web", Check: { CheckID: "c0", TTL: "15h", Status: "passing" } });
-    await put("/v1/agent/check/register", { Name: "alias", AliasService: "web", Status: "passing" });
-    await put("/v1/session/create", { Checks: ["alias"] });
+    await put("/v1/agent/service/register", web);
+    await put("/v1/agent/check/register", { Name: "held", TTL: "100h", Status: "passing" });
+    await put("/v1/session/create", { Checks: ["held"] });
     await heartbeatAt(5);
+    await put("/v1/agent/check/register", { Name: "held", AliasService: "web", Status: "passing" });
     assert.equal(await statusAfterEviction(19.9), "passing");
     assert.equal((await get("/v1/session/list")).length, 1);
+  });
+
+  it("a check keeps its whole TTL in a second eviction if its alias had a session before the first", async (test) => {
+    const { put, heartbeatAt, statusAfterEviction } = await startWithTtlChecks(test, 0);
+    for (const service of [web, aliasService("held", "web")]) await put("/v1/agent/service/register", service);
+    await put("/v1/session/create", { Checks: ["held"] });
+    assert.equal(await statusAfterEviction(1), "passing");
+    await heartbeatAt(5);
+    assert.equal(await statusAfterEviction(19.9), "passing");
+  });
+
+  it("the first response after an eviction lists no instance whose alias has an expired target", async (test) => {
+    const { put, get, heartbeatAt, killAndRestart } = await startWithTtlChecks(test, 0);
+    for (const service of [web, aliasService("proxy", "web")]) await put("/v1/agent/service/register", service);
+    await heartbeatAt(5);
+    assert.equal((await get("/v1/health/service/proxy?passing")).length, 1);
+
+    await killAndRestart();
+    await get("/hours/20");
+    assert.deepEqual(await get("/v1/health/service/proxy?passing"), []);
+  });
+
+  it("a session on an alias costs rows only for the aliased service, and only while it lasts", async (test) => {
+    const { put, get, heartbeatAt } = await startWithTtlChecks(test, 0);
+    const unrelated = { Name: "db", Check: { ...ttlCheck, CheckID: "c1" } };
+    for (const service of [web, unrelated, aliasService("held", "web")]) await put("/v1/agent/service/register", service);
+    const { ID } = await put("/v1/session/create", { Checks: ["held"] });
+    async function checkpointsOfHeartbeat(hour: number, check: number): Promise<number> {
+      await get("/usage");
+      await heartbeatAt(hour, check);
+      return (await get("/usage")).rows.checkpoint;
+    }
+
+    assert.equal(await checkpointsOfHeartbeat(1, 1), 0);
+    assert.equal(await checkpointsOfHeartbeat(2, 0), 1);
+    await put(`/v1/session/destroy/${ID}`);
+    assert.equal(await checkpointsOfHeartbeat(3, 0), 0);
   });
 
   it("a check keeps its whole TTL in an eviction if a restore has brought its session back", async (test) => {
