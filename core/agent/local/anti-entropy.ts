@@ -39,6 +39,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
+import { checksPerRegistrationMax } from "../../types/work-limits.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
@@ -61,6 +62,8 @@ const nodesWithoutScaling = 128;
 const callsMax = 8;
 /** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
 const batchBytesMax = 32 * 1024;
+/** The checks that are sent together with their service. Any others follow in batches. */
+const serviceChecksBytesMax = 256 * 1024;
 /** Servers answer so if a token without node:write removes something that is gone already. */
 const alreadyGone = /Unknown (service|check)/;
 
@@ -483,7 +486,8 @@ export class AntiEntropy {
     const { service } = entry;
     const { latest } = this.#waiters;
     const token = this.#tokenOf(entry);
-    const checks = this.#state.checksOf(id).filter((check) => !check.inSync && this.#tokenOf(check) === token);
+    const pending = this.#state.checksOf(id).filter((check) => !check.inSync && this.#tokenOf(check) === token);
+    const checks = checksSentWithService(pending);
     const denial = await this.#register(service, checks, token);
     if (denial === undefined) this.#accepted.add(service);
     this.#sentServices.add(id);
@@ -671,4 +675,22 @@ function sameCheck(theirs: CheckRecord, ours: LocalCheck, outputMayDiffer: boole
     (theirs.timeout === undefined || theirs.timeout === check.timeout) &&
     (outputMayDiffer || theirs.output === check.output)
   );
+}
+
+/**
+ * Returns the checks that fit into the command that registers their service. If some have to
+ * follow, the worst go first, so that the service never looks healthier than it is.
+ */
+function checksSentWithService(checks: readonly LocalCheck[]): readonly LocalCheck[] {
+  const worstFirst = ["critical", "warning", "passing"].flatMap((status) =>
+    checks.filter(({ check }) => check.status === status),
+  );
+
+  let bytes = 0;
+  for (const [count, { check }] of worstFirst.entries()) {
+    bytes += sizeOf(check);
+    const isFull = count === checksPerRegistrationMax || bytes > serviceChecksBytesMax;
+    if (isFull && count > 0) return worstFirst.slice(0, count);
+  }
+  return checks;
 }

@@ -128,6 +128,19 @@ describe("anti-entropy", () => {
     assert.equal(state.services.get("web")?.inSync, true);
   });
 
+  it("anti-entropy sends the worst of too many checks with their service, and the others afterwards", async () => {
+    const { state, catalog } = await running();
+    state.setService(service("web"), "");
+    for (let at = 0; at < 1200; at++) state.setCheck(check(`c${at}`, { serviceId: "web", status: "passing" }), "");
+    state.setCheck(check("failing", { serviceId: "web", status: "critical" }), "");
+    await settle();
+
+    const [first = "", ...others] = catalog.told.slice(1);
+    assert.match(first, /^register service web \+ check failing \+ check c0 /);
+    assert.ok(first.split(" + check ").length - 1 <= 1000 && others.length > 0);
+    assert.ok([...state.checks.values()].every(({ inSync }) => inSync));
+  });
+
   it("anti-entropy batches checks with the same token into one command", async () => {
     const { state, catalog } = await running();
     for (const [id, token] of Object.entries({ a: "one", b: "other", c: "one" })) state.setCheck(check(id), token);
