@@ -113,3 +113,8 @@ export function unknownIdError(kind: "service" | "check", id: string): AgentErro
   const hint = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
   return new AgentError("not-found", { message: `Unknown ${kind} ID ${goQuote(id)}. ${hint}` });
 }
+
+/** For a check that is registered with the ID of a service that this agent does not have. */
+export function missingServiceOfCheckError(serviceId: string): AgentError {
+  return new AgentError("not-found", { message: `ServiceID ${goQuote(serviceId)} does not exist` });
+}

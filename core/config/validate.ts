@@ -11,6 +11,7 @@ import { AgentError, messageOf } from "../types/errors.ts";
 import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
+import { validateForCatalog, validateSidecar, validateTaggedAddresses } from "./definitions/validate.ts";
 import { isAnyAddress } from "./network.ts";
 import type { Settings } from "./schema/decode.ts";
 import { validateSnapshotCopyConfig } from "./snapshot-copy.ts";
@@ -70,12 +71,25 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
       message: `encrypt has invalid key: illegal base64 data at input byte ${key.badAt}`,
     });
   checkUnique(config);
+  checkServices(config, warnings);
   checkServerFeatures(config, settings);
   if (!options.validateOnly) {
     checkNodeId(config.nodeId);
     checkAtStart(config.server ? "server" : "client", settings);
   }
   warnAboutScripts(config, warnings);
+}
+
+function checkServices({ services }: AgentConfig, warnings: string[]): void {
+  for (const service of services) {
+    const name = goQuote(service.name);
+    const error = validateForCatalog(service) ?? validateTaggedAddresses(service);
+    refuseUnless(error === undefined, `service ${name}: ${error}`);
+
+    // Consul starts with such a file, and the service itself works.
+    const sidecarError = validateSidecar(service);
+    if (sidecarError !== undefined) warnings.push(`The servers will refuse the sidecar of service ${name}: ${sidecarError}`);
+  }
 }
 
 /** Consul's rules for features that only servers, only clients, or only some datacenters have. */

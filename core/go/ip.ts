@@ -20,6 +20,13 @@ export function parseUnmappedIp(text: string): Bytes | undefined {
   return address !== undefined && isMapped(address) ? address.subarray(12) : address;
 }
 
+/** Undefined if the text is no IP address. IPv4 inside IPv6 counts as IPv4. */
+export function ipFamilyOf(text: string): "ipv4" | "ipv6" | undefined {
+  const address = parseUnmappedIp(text);
+  if (address === undefined) return undefined;
+  return address.length === 4 ? "ipv4" : "ipv6";
+}
+
 /** True for an address in 127.0.0.0/8, and for ::1. False for any name, also "localhost". */
 export function isLoopback(host: string): boolean {
   const ip = parseUnmappedIp(host.replace(/%.*$/, ""));

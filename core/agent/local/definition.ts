@@ -12,6 +12,7 @@ import { reportedCheckType } from "../../config/definitions/check-kind.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarOf } from "../../config/definitions/sidecar.ts";
 import { formatDuration } from "../../go/duration.ts";
+import { ipFamilyOf } from "../../go/ip.ts";
 import { omit } from "../../schema/table.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
@@ -97,7 +98,7 @@ function withUpstreamTypes(proxy: JsonObject | undefined): JsonObject | undefine
  */
 function withIpAddresses(definition: ServiceDefinition): Readonly<Record<string, ServiceAddress>> | undefined {
   const given = definition.taggedAddresses ?? {};
-  const family = /^\d+\.\d+\.\d+\.\d+$/.test(definition.address) ? "ipv4" : definition.address.includes(":") ? "ipv6" : undefined;
+  const family = ipFamilyOf(definition.address);
   if (family === undefined) return definition.taggedAddresses;
   const own: ServiceAddress = { address: definition.address, port: definition.port };
   const all: Record<string, ServiceAddress> = { ...given };

@@ -13,6 +13,7 @@ import {
   type LocalApi,
   type LocalCheck,
   type LocalService,
+  missingServiceOfCheckError,
   type PermissionGuard,
   unknownIdError,
 } from "../../api/local.ts";
@@ -23,7 +24,12 @@ import type { AgentConfig } from "../../config/config.ts";
 import { checkDefinition } from "../../config/definitions/defaults.ts";
 import { allChecksOf, type CheckDefinition, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../../config/definitions/sidecar.ts";
-import { validateCheckDefinition, validateCheckType, validateServiceDefinition } from "../../config/definitions/validate.ts";
+import {
+  validateCheckDefinition,
+  validateCheckType,
+  validateServiceDefinition,
+  validateTaggedAddresses,
+} from "../../config/definitions/validate.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
 import type { CheckProblem } from "../../plugin/check-types.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
@@ -263,6 +269,8 @@ export class Registrations implements LocalApi {
     const filtered = this.#options.hooks.filter("registerService", given);
     const id = from === "file" ? idOf(filtered) : this.#state.serviceId(idOf(filtered));
     const definition = id === idOf(filtered) ? filtered : { ...filtered, id };
+    const addressError = validateTaggedAddresses(definition);
+    if (addressError !== undefined) throw rejected(addressError);
     const fields = serviceFields(definition);
     const checks = checksOf(definition, fields);
     for (const check of checks) this.#requireKindAllowed(check, from);
@@ -326,7 +334,7 @@ export class Registrations implements LocalApi {
     const definition = { ...given, id: idOf(given) };
     this.#requireKindAllowed(definition, from);
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
-      throw rejected(`ServiceID "${definition.serviceId}" does not exist`);
+      throw missingServiceOfCheckError(definition.serviceId);
     }
     return definition;
   }

@@ -2,13 +2,14 @@
  * Commands that are refused before they enter the log, because every server would need too long to
  * apply them, and they cannot be split (split.ts): a transaction takes effect as a whole.
  *
- * Proxies that break their rules are refused here, too, so that an older log replays as it did.
+ * Invalid proxies and localities are refused here, too, so that an older log replays as it did.
  */
 import { validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
 import { cascadedDeletesPerTxnMax, checkKeyNamesTotalLengthMax, checksPerRegistrationMax } from "../../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
+import { validateLocality } from "../model/validate-service.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { findNodeById } from "./nodes.ts";
@@ -23,22 +24,22 @@ export function checkCommandLimits(tables: Tables, command: Command): CommandRes
   }
   if (command.kind === "register" && copiesLongNames(tables, command))
     return { kind: "rejected", message: "Cannot register so many checks at once: shorten the names of their node and services" };
-  const error = command.kind === "register" && command.service ? validateProxyService(command.service) : undefined;
+  const error = command.kind === "register" && command.service ? validateServiceRules(command.service) : undefined;
   if (error !== undefined) return { kind: "rejected", message: error };
   if (command.kind !== "txn") return undefined;
   const excess =
-    validateTxnProxies(command.ops) ?? checkTreeReadLimit(tables, command.ops) ?? excessiveEffect(tables, command.ops);
+    validateTxnServices(command.ops) ?? checkTreeReadLimit(tables, command.ops) ?? excessiveEffect(tables, command.ops);
   return excess === undefined ? undefined : { kind: "txn", results: [], errors: [excess] };
 }
 
-function validateProxyService(service: ServiceFields): string | undefined {
-  const errors = validateProxy(service);
+function validateServiceRules(service: ServiceFields): string | undefined {
+  const errors = [...validateLocality(service.locality), ...validateProxy(service)];
   return errors.length === 0 ? undefined : formatMultiError(errors);
 }
 
-function validateTxnProxies(ops: readonly TxnOp[]): TxnError | undefined {
+function validateTxnServices(ops: readonly TxnOp[]): TxnError | undefined {
   for (const [opIndex, op] of ops.entries()) {
-    const what = op.on === "service" && (op.verb === "set" || op.verb === "cas") ? validateProxyService(op.service) : undefined;
+    const what = op.on === "service" && (op.verb === "set" || op.verb === "cas") ? validateServiceRules(op.service) : undefined;
     if (what !== undefined) return { opIndex, what };
   }
   return undefined;

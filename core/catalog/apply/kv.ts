@@ -153,10 +153,9 @@ function noteTree(tables: Tables, prefix: string): void {
   tables.treeReadBudget = { rows, bytes };
 }
 
-/** Finds a session by its ID, however that is spelled. */
+/** Finds a session by its ID, however that is spelled. An ID that is no UUID finds none. */
 export function findSession(tables: Tables, id: string): SessionRecord | undefined {
-  const error = validateLookupId(id);
-  if (error !== undefined) throw new CommandRejected(`failed session lookup: index error: ${error}`);
+  if (validateLookupId(id) !== undefined) return undefined;
   return tables.sessions.get(idKey(id));
 }
 

@@ -15,6 +15,7 @@ import { updatedRowIfChanged } from "../tables/plain-table.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
+import { findSession } from "./kv.ts";
 
 /** Returns the ID. */
 export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query }: ConnectCommandOf<"preparedQueryPut">): string {
@@ -37,16 +38,14 @@ export function putPreparedQuery(tables: Tables, index: LogIndex, { mode, query 
 
 /** Consul's text if the query does not fit the other records. */
 export function validateQueryConstraints(tables: Tables, query: PreparedQuery): string | undefined {
-  const { preparedQueries, sessions } = tables;
+  const { preparedQueries } = tables;
   const { id, name, session } = query;
   if (isNamedOrTemplateQuery(query) && idKey(findQueryByName(tables, name)?.id ?? id) !== idKey(id))
     return name === "" ? "a query template with an empty name already exists" : `name '${name}' aliases an existing query name`;
   if (validateLookupId(name) === undefined && preparedQueries.get(idKey(name)))
     return `name '${name}' aliases an existing query ID`;
   if (session === "") return undefined;
-  const error = validateLookupId(session);
-  if (error !== undefined) return `invalid session: index error: ${error}`;
-  return sessions.get(idKey(session)) === undefined ? `invalid session ${goQuote(session)}` : undefined;
+  return findSession(tables, session) === undefined ? `invalid session ${goQuote(session)}` : undefined;
 }
 
 /** False if there is no such query. */

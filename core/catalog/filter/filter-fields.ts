@@ -8,8 +8,10 @@ import type { CheckServiceNode, NodeInfo, ServiceInstance } from "../model/recor
 
 /** No record has a value for it, because all rows are local ones. */
 const peer = { PeerName: text };
+/** Empty, too, as in Consul's community edition. Only nodes have this selector. */
+const partition = { Partition: text };
 
-export const nodeFields = shapeVariant(nodeRecordShape, peer);
+export const nodeFields = shapeVariant(nodeRecordShape, { ...partition, ...peer });
 export const serviceFields = shapeVariant(serviceFieldsShape, peer);
 export const checkFields = shapeVariant(checkRecordShape, peer);
 
@@ -29,6 +31,7 @@ export const checkServiceNodeFields = table<CheckServiceNode>("structs.CheckServ
 /** For internal/ui/nodes. */
 export const nodeInfoFields: RecordShape<NodeInfo> = struct({
   ...flattenNestedFields("node", nodeInfoNodeShape),
+  ...partition,
   ...peer,
   Services: { ...list(serviceFields), key: "services" },
   Checks: { ...list(checkFields), key: "checks" },
@@ -44,7 +47,10 @@ export const intentionFields: RecordShape<Intention> = struct({
   DestinationNS: selector(({ destination }) => destination.namespace),
   DestinationName: selector(({ destination }) => destination.name),
   SourceType: selector(() => "consul"),
+  SourcePartition: selector(({ source }) => source.remote?.Partition ?? ""),
+  DestinationPartition: selector(() => ""),
   SourcePeer: selector(({ source }) => source.remote?.Peer ?? ""),
+  SourceSamenessGroup: selector(({ source }) => source.remote?.SamenessGroup ?? ""),
   Action: selector(({ action, permissions }) => (permissions.length > 0 ? "" : action)),
   DefaultAddr: selector(({ defaultAddress }) => defaultAddress),
   DefaultPort: selector(({ defaultPort }) => defaultPort, int),

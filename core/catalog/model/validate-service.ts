@@ -6,7 +6,7 @@ import { formatMultiError } from "../../go/text.ts";
 import { exceedsUtf8Length } from "../../types/bytes.ts";
 import type { StringMap } from "../../types/json.ts";
 import { validateServicePorts } from "./ports.ts";
-import type { ServiceFields } from "./records.ts";
+import type { Locality, ServiceFields } from "./records.ts";
 
 /** Consul's limits on metadata. */
 const metaPairsMax = 64;
@@ -21,6 +21,10 @@ export function validateService(service: ServiceFields): string | undefined {
   if (service.id !== "" && service.service === "") return "Must provide service name with ID";
   if (service.address === "0.0.0.0" || service.address === "::" || service.address === "[::]") return "Invalid service address";
   return validateServicePorts(service.port, service.ports);
+}
+
+export function validateLocality(locality: Locality | undefined): readonly string[] {
+  return locality?.zone && !locality.region ? ["zone cannot be set without region"] : [];
 }
 
 function validateConnectProxy(service: ServiceFields): string[] {

@@ -156,8 +156,16 @@ function candidates({ tokens }: AclTables, { ids, idPrefix, authMethod }: QueryO
 }
 
 function isListed(token: TokenRecord, { policy, role, service, isLocal = token.isLocal }: QueryOf<"aclTokens">): boolean {
-  if (service && !token.serviceIdentities.some((identity) => identity.service === service.toLowerCase())) return false;
+  if (service && !hasServiceIdentity(token, service.toLowerCase())) return false;
   return token.isLocal === isLocal && selects(policy, token.policies) && selects(role, token.roles);
+}
+
+/** The templated policy "builtin/service" is another way to write a service identity. */
+function hasServiceIdentity({ serviceIdentities, templatedPolicies }: TokenRecord, service: string): boolean {
+  return (
+    serviceIdentities.some((identity) => identity.service === service) ||
+    templatedPolicies.some(({ template, name }) => template === "builtin/service" && name.toLowerCase() === service)
+  );
 }
 
 /** Pauses after each row, which may have a thousand links. */

@@ -245,7 +245,7 @@ export function checksInState(
   resultFilter?: ResultFilter,
 ): DeferredEvaluation<QueryResults["checksInState"]> {
   const any = query.state === "any";
-  const rows = any ? tables.checks.rows() : tables.checks.by("status", query.state);
+  const rows = any ? tables.checks.rows() : tables.checks.by("status", caseInsensitiveKey(query.state));
   const result = filterAndSortRows(tables, rows, query, checkRows, resultFilter);
   const own = any ? topics.checks : topics.checksInState(query.state);
   const invalidationTopics = [...checksOnly, ...nearSortInvalidationTopics(query.near)];

@@ -110,7 +110,9 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
     tables.checks.exceeds(singleTurnRowsMax, "service", caseInsensitiveKey(service)),
   ),
   checksInState: inSteps(checksInState, (tables, { state }) =>
-    state === "any" ? tables.checks.size > singleTurnRowsMax : tables.checks.exceeds(singleTurnRowsMax, "status", state),
+    state === "any"
+      ? tables.checks.size > singleTurnRowsMax
+      : tables.checks.exceeds(singleTurnRowsMax, "status", caseInsensitiveKey(state)),
   ),
   checksSince: inSteps(checksWithStatusTime, (tables, query) => hasLongResult(tables, baseQueryOfChecksSince(query))),
   nodeInfo: atOnce(nodeInfo, (tables, { node }) =>

@@ -65,7 +65,7 @@ export class Tables {
     (check) => caseInsensitiveKey(check.node, check.checkId),
     {
       service: (check) => (check.serviceName === "" ? undefined : caseInsensitiveKey(check.serviceName)),
-      status: (check) => check.status,
+      status: (check) => caseInsensitiveKey(check.status),
       instance: (check) => caseInsensitiveKey(check.node, check.serviceId),
       sessionName: ({ type, node, definition }) => {
         const name = type === "session" ? definition["SessionName"] : undefined;

@@ -79,7 +79,7 @@ export const topics = {
   gateways: "gateways",
   gatewaysOf: (name: string): Topic => `gateways:${foldCase(name)}`,
   serviceChecks: (name: string): Topic => `service-checks:${foldCase(name)}`,
-  checksInState: (status: string): Topic => `check-state:${status}`,
+  checksInState: (status: string): Topic => `check-state:${foldCase(status)}`,
   session: (key: string): Topic => `session:${key}`,
   coordinate: (node: string): Topic => `coordinate:${foldCase(node)}`,
   kvKey: (key: string): Topic => `${keyMark}${key}`,

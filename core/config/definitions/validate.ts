@@ -4,12 +4,14 @@
  */
 import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import { validateMetadata } from "../../catalog/model/validate-service.ts";
+import { validateLocality, validateMetadata } from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
+import { ipFamilyOf } from "../../go/ip.ts";
 import { formatMultiError } from "../../go/text.ts";
 import { isDeeperThan } from "../../types/json.ts";
 import { reservedCheckTypes } from "./check-kind.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
+import { sidecarOf } from "./sidecar.ts";
 
 /** Reports only the first violation, so the rules stand in Consul's order. */
 export function validateServiceDefinition(service: ServiceDefinition): string | undefined {
@@ -19,16 +21,50 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (weights !== undefined) return `Invalid Weights: ${weights}`;
   const meta = validateMetadata(service.meta);
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
-  const ports = validateServicePorts(service.port, service.ports);
-  if (ports !== undefined) return ports;
-  const rules = [...validateProxy(service), ...validateConnectNative(service)];
-  if (rules.length > 0) return formatMultiError(rules);
+  const error = validateForCatalog(service);
+  if (error !== undefined) return error;
   const sidecarMeta = validateMetadata(service.sidecar?.meta);
   if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;
+  const sidecarError = validateSidecar(service);
+  if (sidecarError !== undefined) return `Failed Validation: ${sidecarError}`;
   return [
     ...service.checks.map((check) => validateServiceCheck(check, "check")),
     ...(service.sidecar?.checks ?? []).map((check) => validateServiceCheck(check, "check in sidecar_service")),
   ].find((error) => error !== undefined);
+}
+
+/**
+ * Says why the servers would refuse the service. An agent syncs in the background, so it must find
+ * that out before it accepts a definition.
+ */
+export function validateForCatalog(service: ServiceDefinition): string | undefined {
+  if (isAnyAddress(service.address)) return "Invalid service address";
+  const ports = validateServicePorts(service.port, service.ports);
+  if (ports !== undefined) return ports;
+  const violations = [...validateLocality(service.locality), ...validateProxy(service), ...validateConnectNative(service)];
+  return violations.length > 0 ? formatMultiError(violations) : undefined;
+}
+
+/** Stands for the port that the agent will assign. No rule depends on its value. */
+const assignedPort = 1;
+
+/** Like {@link validateForCatalog}, for the service's sidecar with its defaults. */
+export function validateSidecar(service: ServiceDefinition): string | undefined {
+  const sidecar = sidecarOf(service, () => assignedPort);
+  return sidecar && validateForCatalog(sidecar);
+}
+
+/** Like Consul, this leaves out `wan_ipv6`. */
+const familyByAddressTag = { lan_ipv4: "ipv4", wan_ipv4: "ipv4", lan_ipv6: "ipv6" };
+
+/** Checks that each tagged address is of the family that its tag names. */
+export function validateTaggedAddresses({ taggedAddresses = {} }: ServiceDefinition): string | undefined {
+  for (const [tag, family] of Object.entries(familyByAddressTag)) {
+    const given = taggedAddresses[tag];
+    if (given !== undefined && ipFamilyOf(given.address) !== family)
+      return `Service tagged address "${tag}" must be a valid ${family} address`;
+  }
+  return undefined;
 }
 
 /** Checks a definition from /v1/agent/check/register. */

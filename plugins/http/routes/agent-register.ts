@@ -1,7 +1,7 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
 
 import type { Permission } from "../../../core/acl/authorizer.ts";
-import type { PermissionGuard } from "../../../core/api/local.ts";
+import { missingServiceOfCheckError, type PermissionGuard } from "../../../core/api/local.ts";
 import {
   confirmDeregistration,
   createPermissionGuard,
@@ -133,7 +133,12 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   const definition = parseCheckRegistration(await readJsonBody(request));
   const error = validateCheckDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
-  const permit = await demand(context, request, () => permissionsToRegisterCheck(context.agent, definition));
+  const permit = await demand(context, request, () => {
+    // A client with a service's token must learn that it has to register the service again.
+    const { serviceId } = definition;
+    if (serviceId !== "" && !context.agent.local.services.has(serviceId)) throw missingServiceOfCheckError(serviceId);
+    return permissionsToRegisterCheck(context.agent, definition);
+  });
   await context.agent.local.registerCheck({ ...withOrigin(definition, request), token: readToken(request) ?? "" }, permit);
 }
 

@@ -197,7 +197,7 @@ export const checkTopic: OperationGroup = {
         ID: "Unique at this agent. The default is the name.",
         ServiceID: "The instance to which the check belongs. Without it, the check belongs to the node.",
       }),
-      responses: emptyOkResponses,
+      responses: { ...emptyOkResponses, 404: "This agent has no service with that `ServiceID`." },
     },
     "PUT /v1/agent/check/deregister/{check}": {
       summary: "Deregister a check",

@@ -123,16 +123,15 @@ describe("a registration's fields", () => {
 describe("a definition in a file", () => {
   it("a service in a configuration file parses to the same definition as its HTTP registration", async () => {
     const fragment = `service { name="web" id="web1" tags=["a"] address="10.0.0.1" port=80 meta { v="1" } token="t"
-      tagged_addresses { lan { address="10.0.0.2" port=2 } } weights { passing=3 warning=2 } enable_tag_override=true kind="connect-proxy"
+      tagged_addresses { lan { address="10.0.0.2" port=2 } } weights { passing=3 warning=2 } enable_tag_override=true
       proxy { destination_service_name="db" config { x = 1 } upstreams { destination_name="u" local_bind_port=1 mesh_gateway { mode="local" } }
         expose { checks=true paths { path="/a" listener_port=1 } } }
-      connect { native=true sidecar_service { port=5 } }
+      connect { native=true sidecar_service { port=5 kind="connect-proxy" } }
       checks { id="c" http="http://x" interval="10s" header { a=["b"] } } check { ttl="1m" TLSSkipVerify=true } }`;
     const { services } = await loadConfig({ ...emptySources, devMode: true, fragments: [fragment] }, configHost());
     const same = service({
       ID: "web1",
       Name: "web",
-      Kind: "connect-proxy",
       Tags: ["a"],
       Address: "10.0.0.1",
       Port: 80,
@@ -147,7 +146,7 @@ describe("a definition in a file", () => {
         Upstreams: [{ DestinationName: "u", LocalBindPort: 1, MeshGateway: { Mode: "local" } }],
         Expose: { Checks: true, Paths: [{ Path: "/a", ListenerPort: 1 }] },
       },
-      Connect: { Native: true, SidecarService: { Port: 5, Weights: { Passing: 1, Warning: 1 } } },
+      Connect: { Native: true, SidecarService: { Port: 5, Kind: "connect-proxy", Weights: { Passing: 1, Warning: 1 } } },
       Checks: [
         { CheckID: "c", HTTP: "http://x", Interval: "10s", Header: { a: ["b"] } },
         { TTL: "1m", TLSSkipVerify: true },

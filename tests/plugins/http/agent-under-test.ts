@@ -7,6 +7,7 @@
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
+import { PluginCheckTypes } from "../../../core/agent/checks/plugin-types.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
@@ -32,7 +33,6 @@ import type { HttpApp } from "../../../plugins/http/app.ts";
 import type { Route } from "../../../plugins/http/extension.ts";
 import { createApp } from "../../../plugins/http/plugin.ts";
 import { queryRoutes } from "../../../plugins/prepared-queries/routes.ts";
-import { noPluginTypes } from "../../core/agent/checks/script.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -210,6 +210,12 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
   };
 }
 
+/** No check runs in these tests, but the agent refuses a kind whose plugin it lacks. */
+const pluginTypes = new PluginCheckTypes({
+  types: () => ["docker", "os_service"].map((name) => ({ name, run: () => new Promise(() => {}) })),
+  allowedRemotely: [],
+});
+
 /**
  * Writes registrations to the catalog at once. In a real agent, anti-entropy does so a moment
  * later.
@@ -218,7 +224,7 @@ function createLocal(config: AgentConfig, clock: VirtualClock, logger: Logger, a
   const state = new LocalState({ wall: () => 0 });
   const random = { uint32: () => 0, fork: () => random };
   const registrations = new Registrations({
-    pluginTypes: noPluginTypes,
+    pluginTypes,
     state,
     config: () => config,
     hooks: createHooks(() => {}),
