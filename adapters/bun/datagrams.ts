@@ -3,9 +3,9 @@ import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagra
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { fromSocketHost, toSocketHost } from "../node-api/datagrams.ts";
+import { fromSocketHost, sendAttemptsMax, toSocketHost } from "../node-api/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";
-import { bindErrorCode, errnoOf, socketErrorText } from "../node-api/go-errors.ts";
+import { bindErrorCode, socketErrorText } from "../node-api/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
 interface BunSocket {
@@ -34,12 +34,6 @@ interface BunSockets {
   }): Promise<BunSocket>;
 }
 
-/**
- * If an earlier packet was refused (ICMP: nobody listens there), the next send on the same socket
- * may fail, whatever its destination. The packet of that send must then be sent again. Each attempt
- * consumes one such report.
- */
-const sendAttemptsMax = 4;
 /** The flag with which Bun sets SO_REUSEPORT: sockets of the same user may share the port. */
 const reusePort = 4;
 /** A server's answers of one turn leave with one call of the system, up to this many. */
@@ -125,8 +119,8 @@ class BunDatagramSocket implements DatagramSocket {
       try {
         this.#socket.send(payload, port, host);
         return;
-      } catch (error) {
-        if (errnoOf(error) !== "ECONNREFUSED") return;
+      } catch {
+        // The error may be that of an earlier packet.
       }
     }
   }

@@ -10,7 +10,7 @@ import { type BatchedSocket, SocketIoBatcher } from "../shared/batches.ts";
 import { type LookupOptions, resolveHostAddresses } from "../shared/dial.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "./every-address.ts";
-import { bindErrorCode, errnoOf, goErrorText, isResourceExhaustion, socketErrorText } from "./go-errors.ts";
+import { bindErrorCode, goErrorText, isResourceExhaustion, socketErrorText } from "./go-errors.ts";
 import { requireNetPermission } from "./permissions.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
@@ -23,11 +23,11 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
  */
 const sendsInFlightMax = 4096;
 /**
- * Bun reports that an earlier packet was refused (ICMP: nobody listens there) by failing the next
- * send on the same socket, whatever its destination. The packet of that send must then be sent
- * again. Each attempt consumes one such report.
+ * On Bun, an ICMP error about an earlier packet fails the next send on the same socket, whatever
+ * its destination. Such an error can have any code, such as ECONNREFUSED or EHOSTUNREACH, so every
+ * failed send is repeated. Each attempt consumes one such error.
  */
-const sendAttemptsMax = 4;
+export const sendAttemptsMax = 4;
 /**
  * Node needs no callback for a send, because it counts its queue and reports no refusals. Without
  * the callback and the lookup of the address, an answer takes a quarter less CPU time.
@@ -230,7 +230,7 @@ class NodeDatagramSocket implements DatagramSocket {
     try {
       this.#socket.send(payload, to.port, to.host, (error) => {
         this.#sendsInFlight--;
-        if (error !== null && attemptsLeft > 1 && errnoOf(error) === "ECONNREFUSED") this.#post(to, payload, attemptsLeft - 1);
+        if (error !== null && attemptsLeft > 1) this.#post(to, payload, attemptsLeft - 1);
       });
     } catch {
       this.#sendsInFlight--;

@@ -9,7 +9,7 @@ import { BackgroundOutput } from "./background-output.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { denoFiles } from "./deno-files.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
-import { createInterfaceLister } from "./interfaces.ts";
+import { createInterfaceListers } from "./interfaces.ts";
 import { type OutputDescriptor, type OutputSinkOptions, openOutputSink } from "./output-sink.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
@@ -39,7 +39,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     env: grantedEnvironment(),
     pid: process.pid,
     hostname: () => os().hostname(),
-    interfaces: createInterfaceLister(clock),
+    ...createInterfaceListers(clock),
     fileDescriptorsMax,
     memory: createMemoryGauge(),
 

@@ -1,5 +1,5 @@
 import type { Clock } from "../../core/ports/clock.ts";
-import type { NetworkAddress } from "../../core/ports/host.ts";
+import type { Host, NetworkAddress } from "../../core/ports/host.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { readOptionalText } from "./permissions.ts";
@@ -7,41 +7,76 @@ import { outputOfSync, windowsProgram } from "./system-program.ts";
 
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
-/** For this long, the default route is not looked up again, because that may start a program. */
-const routeAgeMax: Millis = 1000;
+/** For this long, a fact that needs a program of the system is not looked up again. */
+const lookupAgeMax: Millis = 1000;
 
-/** Returns `Host.interfaces`. */
-export function createInterfaceLister(clock: Clock): () => readonly NetworkAddress[] {
-  let last: { readonly route: string | undefined; readonly at: Millis } | undefined;
-  return () =>
-    listInterfaceAddresses(() => {
-      if (last === undefined || clock.monotonic() - last.at > routeAgeMax)
-        last = { route: findDefaultRoute(), at: clock.monotonic() };
-      return last.route;
-    });
+type InterfaceAddress = Pick<NetworkAddress, "name" | "address" | "prefixLength" | "internal">;
+
+export function createInterfaceListers(clock: Clock): Required<Pick<Host, "interfaces" | "allInterfaces">> {
+  const defaultRoute = cached(clock, findDefaultRoute);
+  const interfaces = () => describe(runtimeAddresses(), defaultRoute);
+  const allInterfaces = cached(clock, () => describe(kernelAddresses() ?? runtimeAddresses(), defaultRoute));
+  return { interfaces, allInterfaces };
 }
 
-/** The addresses of all interfaces that are up. The runtimes do not report others. */
-function listInterfaceAddresses(defaultRoute: () => string | undefined): readonly NetworkAddress[] {
-  return Object.entries(os().networkInterfaces()).flatMap(([name, addresses]) =>
-    (addresses ?? []).map((each): NetworkAddress => {
-      // Node 18.0 to 18.3 return a number here, Deno and Bun the name.
-      const family = String(each.family).endsWith("6") ? 6 : 4;
-      return {
-        name,
-        address: each.address,
-        family,
-        internal: each.internal,
-        prefixLength: Number(each.cidr?.split("/")[1] ?? (family === 4 ? 32 : 128)),
-        flags: flagsOf(name, each.internal),
-        // Only address templates read this.
-        get hasDefaultRoute() {
-          const route = defaultRoute();
-          return name === route || (addresses ?? []).some(({ address }) => address === route);
-        },
-      };
-    }),
+function cached<Value>(clock: Clock, lookUp: () => Value): () => Value {
+  let last: { readonly value: Value; readonly at: Millis } | undefined;
+  return () => {
+    if (last === undefined || clock.monotonic() - last.at > lookupAgeMax) last = { value: lookUp(), at: clock.monotonic() };
+    return last.value;
+  };
+}
+
+/** Node and Bun report only interfaces that are up and have a carrier. */
+function runtimeAddresses(): readonly InterfaceAddress[] {
+  return Object.entries(os().networkInterfaces()).flatMap(([name, addresses = []]) =>
+    addresses.map(({ address, cidr, internal }) => ({
+      name,
+      address,
+      prefixLength: prefixLengthOf(address, cidr?.split("/")[1]),
+      internal,
+    })),
   );
+}
+
+/** Matches "2: eth0 inet 10.0.0.5/24 …" and "5: tun0 inet 10.8.0.2 peer 10.8.0.1/32 …". */
+const addressLine = /^\d+: (?<name>\S+) +inet6? (?<address>[\da-f.:]+)(?: peer [\da-f.:]+)?(?:\/(?<prefix>\d+))?/gm;
+
+/**
+ * Lists every address on Linux. It needs `ip` from iproute2 or BusyBox, as Consul's templates do
+ * for the default route. Undefined on other systems, and if that program cannot be run.
+ */
+function kernelAddresses(): readonly InterfaceAddress[] | undefined {
+  if (process.platform !== "linux") return undefined;
+
+  const args = ["-o", "address", "show"];
+  // On some distributions, only root has /sbin in its PATH.
+  const output = outputOfSync("/sbin/ip", args) ?? outputOfSync("ip", args);
+  if (output === undefined) return undefined;
+
+  return Array.from(output.matchAll(addressLine), ({ groups = {} }) => {
+    const { name = "", address = "", prefix } = groups;
+    return { name, address, prefixLength: prefixLengthOf(address, prefix), internal: name === "lo" };
+  });
+}
+
+function prefixLengthOf(address: string, prefix: string | undefined): number {
+  if (prefix !== undefined) return Number(prefix);
+  return address.includes(":") ? 128 : 32;
+}
+
+function describe(addresses: readonly InterfaceAddress[], defaultRoute: () => string | undefined): readonly NetworkAddress[] {
+  const nameByAddress = new Map(addresses.map(({ address, name }) => [address, name]));
+  return addresses.map((entry) => ({
+    ...entry,
+    family: entry.address.includes(":") ? 6 : 4,
+    flags: flagsOf(entry.name, entry.internal),
+    // Only address templates read this.
+    get hasDefaultRoute() {
+      const route = defaultRoute();
+      return route !== undefined && entry.name === (nameByAddress.get(route) ?? route);
+    },
+  }));
 }
 
 /** The flags that Go knows, with their bits in Linux. */

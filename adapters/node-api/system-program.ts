@@ -6,6 +6,8 @@ import { grantedEnvironment, isGranted } from "./permissions.ts";
 const processes = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 const programTimeout: Millis = 5000;
+/** A Kubernetes node with IPVS has an address, and so a line of `ip address`, for each Service. */
+const outputBytesMax = 16 * 1024 * 1024;
 
 /** Undefined if the program fails, prints nothing or may not be run. Never rejects. */
 export async function outputOf(program: string, args: readonly string[]): Promise<string | undefined> {
@@ -21,7 +23,8 @@ export async function outputOf(program: string, args: readonly string[]): Promis
 export function outputOfSync(program: string, args: readonly string[]): string | undefined {
   if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
   try {
-    return processes().execFileSync(program, args, { timeout: programTimeout, windowsHide: true, stdio: "pipe" }).toString();
+    const options = { timeout: programTimeout, maxBuffer: outputBytesMax, windowsHide: true, stdio: "pipe" } as const;
+    return processes().execFileSync(program, args, options).toString();
   } catch {
     return undefined;
   }

@@ -85,7 +85,10 @@ export interface ConfigSources {
 }
 
 /** The part of {@link Host} that reading a configuration needs. */
-export type ConfigHost = Pick<Host, "readFile" | "stat" | "readDirectory" | "interfaces" | "hostname" | "fileDescriptorsMax"> &
+export type ConfigHost = Pick<
+  Host,
+  "readFile" | "stat" | "readDirectory" | "interfaces" | "allInterfaces" | "hostname" | "fileDescriptorsMax"
+> &
   Partial<Pick<Host, "env" | "withSlashes">>;
 
 /** No flags and no files. Callers spread it and add their own. */
@@ -168,7 +171,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
  */
 export async function loadServicesFromFile(
   path: string,
-  host: Pick<Host, "readFile" | "interfaces">,
+  host: Pick<Host, "readFile" | "interfaces" | "allInterfaces">,
   warnings: string[] = [],
 ): Promise<readonly ServiceDefinition[]> {
   let content: Bytes;

@@ -12,8 +12,13 @@ export interface Host {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly pid: number;
   hostname(): string;
-  /** The addresses of the machine's network interfaces. */
+  /** The addresses of the machine's network interfaces. It may omit those that cannot send now. */
   interfaces(): readonly NetworkAddress[];
+  /**
+   * Like `interfaces`, but includes interfaces that are down or have no carrier, such as Docker's
+   * bridge before the first container starts. This may run a program, so it is only for settings.
+   */
+  allInterfaces?(): readonly NetworkAddress[];
   /** How many file descriptors may be open; undefined when unlimited or unknown. */
   fileDescriptorsMax(): number | undefined;
   memory(): { readonly residentBytes: number; readonly heapUsedBytes: number; readonly heapTotalBytes: number };

@@ -5,13 +5,12 @@
 
 import { inNetworks, parseIp, specialNetworks } from "../../go/ip.ts";
 import { goQuote } from "../../go/text.ts";
-import type { Host } from "../../ports/host.ts";
 import { formatAddress } from "../../ports/net.ts";
-import { expandTemplate } from "./sockaddr.ts";
+import { expandTemplate, type NetworkInterfaceSource } from "./sockaddr.ts";
+
+export type { NetworkInterfaceSource };
 
 export type ListenAddress = { readonly host: string; readonly port: number } | { readonly path: string };
-
-export type NetworkInterfaceSource = Pick<Host, "interfaces">;
 
 /** An IP literal without brackets, or the path of a Unix socket. */
 export type ExpandedAddress = { readonly host: string } | { readonly path: string };

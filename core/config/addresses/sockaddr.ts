@@ -25,6 +25,8 @@ import {
   uniqueAddresses,
 } from "./interface-addresses.ts";
 
+export type NetworkInterfaceSource = Pick<Host, "interfaces" | "allInterfaces">;
+
 export type TemplateExpansion =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "invalid"; readonly error: string };
@@ -32,7 +34,7 @@ export type TemplateExpansion =
 const templateLengthMax = 1024;
 
 /** Text without `{{` is returned unchanged. */
-export function expandTemplate(text: string, host: Pick<Host, "interfaces">): TemplateExpansion {
+export function expandTemplate(text: string, host: NetworkInterfaceSource): TemplateExpansion {
   if (!text.includes("{{")) return { kind: "text", text };
   if (text.length > templateLengthMax)
     return { kind: "invalid", error: `template is longer than ${templateLengthMax} characters` };
@@ -45,6 +47,21 @@ export function expandTemplate(text: string, host: Pick<Host, "interfaces">): Te
     if (error instanceof TemplateError) return { kind: "invalid", error: error.message };
     throw error;
   }
+}
+
+/** Actions of these kinds depend on each other, so they cannot be expanded one by one. */
+const compoundAction = /\{\{[-\s]*(?:if\b|with\b|range\b|\$)/;
+
+/**
+ * Returns the actions of `text` that yield nothing, as `{{ GetInterfaceIP "eth9" }}` does on most
+ * machines. A template with a condition, a loop or a variable is judged as a whole.
+ */
+export function findEmptyTemplates(text: string, host: NetworkInterfaceSource): readonly string[] {
+  const templates = compoundAction.test(text) ? [text] : (text.match(/\{\{(?![-\s]*\/\*).*?\}\}/gs) ?? []);
+  return templates.filter((template) => {
+    const expanded = expandTemplate(template, host);
+    return expanded.kind === "text" && expanded.text.trim() === "";
+  });
 }
 
 const attributesByField: ReadonlyMap<string, string> = new Map([
@@ -140,8 +157,9 @@ function ofDefaultRoute(all: Addresses): Addresses {
   return throwTemplateError("no default route was found; use GetPrivateIP, or name the interface with GetInterfaceIP");
 }
 
-function allAddresses(host: Pick<Host, "interfaces">): Addresses {
-  return host.interfaces().flatMap((entry): readonly InterfaceAddress[] => {
+function allAddresses(host: NetworkInterfaceSource): Addresses {
+  const interfaces = host.allInterfaces?.() ?? host.interfaces();
+  return interfaces.flatMap((entry): readonly InterfaceAddress[] => {
     const ip = parseIp(entry.address.replace(/%.*$/, ""));
     return ip === undefined ? [] : [{ ...entry, ip }];
   });

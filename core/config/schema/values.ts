@@ -15,6 +15,7 @@ import {
   expandIp,
   type NetworkInterfaceSource,
 } from "../addresses/addresses.ts";
+import { findEmptyTemplates } from "../addresses/sockaddr.ts";
 import type { Settings } from "./decode.ts";
 import { configKeys } from "./keys.ts";
 
@@ -87,9 +88,12 @@ export class Values {
     return this.list(key).flatMap((text) => this.noteIfEmpty(key, text, expandHost(key, text, this.#host, this.errors)));
   }
 
-  /** Returns `found`, the addresses in `given`. */
+  /** Records the templates in `given` that find no address. Returns `found`, its addresses. */
   noteIfEmpty<Address>(key: string, given: string, found: readonly Address[]): readonly Address[] {
-    if (found.length === 0 && given.includes("{{")) this.emptyTemplates.add(`${key}: ${noAddressMessage(given)}`);
+    if (!given.includes("{{")) return found;
+
+    const empty = found.length === 0 ? [given] : findEmptyTemplates(given, this.#host);
+    for (const template of empty) this.emptyTemplates.add(`${key}: ${noAddressMessage(template)}`);
     return found;
   }
 

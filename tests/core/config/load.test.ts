@@ -460,6 +460,15 @@ describe("config values", () => {
       assert.ok((await load(`bind_addr="127.0.0.1" ${text}`)).warnings.includes(`${key}: ${named}`), key);
   });
 
+  it("loadConfig warns about a template that finds nothing beside other addresses, unless it is a condition", async () => {
+    const warningsFor = async (addresses: string) =>
+      (await loadConfig(hcl(`bind_addr="127.0.0.1" client_addr="${addresses}"`), configHost())).warnings;
+    assert.deepEqual(await warningsFor("127.0.0.1 {{ GetInterfaceIP `none` }} {{ `::1` }}"), [
+      'client_addr: "{{ GetInterfaceIP `none` }}" finds no address on this machine',
+    ]);
+    assert.deepEqual(await warningsFor("127.0.0.1 {{ with GetInterfaceIP `none` }}{{ . }}{{ end }}"), []);
+  });
+
   it("loadConfig warns about deprecated and Enterprise keys, a non-DNS node name and risky settings", async () => {
     const config = await loadConfig(
       hcl('node_name="a b" partition="a" enable_script_checks=true acl_enforce_version_8=true client_addr=""'),
