@@ -45,6 +45,8 @@ const rows = [
   { files: /^ui\//, once: "all" },
   { files: /^threats\/table$/, once: "default" },
   { files: /^threats\//, once: "all" },
+  // Only Node can count the blocks of code that ran.
+  { files: /^fuzz\//, once: "all", only: "node" },
   { files: /^recordings\//, once: "all", everywhere: "long" },
 
   { files: /^docs\/translations$/, once: "default" },
