@@ -103,7 +103,7 @@ function isCutShort(reply: Bytes): boolean {
  * guessing our port and the ID, with as many packets as they like.
  */
 function isSame(left: Address, right: Address): boolean {
-  const [one, other] = [left, right].map(({ host }) => parseUnmappedIp(host.replace(/%.*$/, "")));
+  const [one, other] = [left, right].map(({ host }) => parseUnmappedIp(host.replace(/%.*/s, "")));
   return left.port === right.port && one !== undefined && other !== undefined && equalBytes(one, other);
 }
 

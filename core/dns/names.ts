@@ -266,7 +266,7 @@ function codeOf(error: unknown): AgentError["code"] {
 type Kind = "ipv4" | "loopback" | "link" | "local" | "global";
 
 function kindOf(address: string): Kind {
-  const ip = parseUnmappedIp(address.replace(/%.*$/, ""));
+  const ip = parseUnmappedIp(address.replace(/%.*/s, ""));
   if (ip === undefined || ip.length === 4) return "ipv4";
   const [first = 0, second = 0] = ip;
   if ((first & 0xfe) === 0xfc) return "local";

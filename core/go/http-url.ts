@@ -85,7 +85,7 @@ function parseAuthority(given: string): { readonly host: string; readonly port: 
   if (!/^\d*$/.test(port) || Number(port) > 65_535) throw badRequest(`invalid port ${JSON.stringify(`:${port}`)} after host`);
   // The zone of an IPv6 address begins with an escaped "%" in URLs. It means nothing to a server.
   const host = match[1]?.replace(/%25/, "%") ?? asciiHost(match[2] ?? "");
-  const shown = host.includes(":") ? `[${host.replace(/%.*$/, "")}]` : host;
+  const shown = host.includes(":") ? `[${host.replace(/%.*/s, "")}]` : host;
   return { host, port: port === "" ? undefined : Number(port), authority: port === "" ? shown : `${shown}:${port}` };
 }
 
@@ -99,7 +99,7 @@ function asciiHost(host: string): string {
   }
 }
 
-const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]/gu;
+const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]+/gu;
 /** Go sends a query as it is. These characters cannot stand in a request's first line. */
 const unsafeInQuery = /[^\x21-\x7e]+/gu;
 

@@ -22,7 +22,7 @@ export function parseUnmappedIp(text: string): Bytes | undefined {
 
 /** True for an address in 127.0.0.0/8, and for ::1. False for any name, also "localhost". */
 export function isLoopback(host: string): boolean {
-  const ip = parseUnmappedIp(host.replace(/%.*$/, ""));
+  const ip = parseUnmappedIp(host.replace(/%.*/s, ""));
   return ip !== undefined && (ip.length === 4 ? ip[0] === 127 : formatIpv6(ip) === "::1");
 }
 

@@ -58,7 +58,7 @@ export function atoi(text: string): Parsed<number | bigint> {
 
 /** Decimal notation only: nothing that we read may be hexadecimal, "inf" or "NaN". */
 export function parseFloat64(text: string): Parsed<number> {
-  if (!/^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text)) return strconvFailure("ParseFloat", text, "syntax");
+  if (!/^[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?$/.test(text)) return strconvFailure("ParseFloat", text, "syntax");
   const value = Number(text);
   return Number.isFinite(value) ? { value } : strconvFailure("ParseFloat", text, "range");
 }

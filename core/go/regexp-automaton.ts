@@ -11,9 +11,9 @@
  * from the current state.
  */
 import type { StepBudget } from "../types/budget.ts";
-import type { Assertion, CodeSet } from "./regexp-parser.ts";
+import type { Assertion } from "./regexp-parser.ts";
 import type { Instruction } from "./regexp-program.ts";
-import { hasCodePoint } from "./regexp-sets.ts";
+import { type CodeSet, hasCodePoint, lookupSteps } from "./regexp-sets.ts";
 
 /** The tables may hold this many numbers for each instruction, and at least `heldMin` in all. */
 const heldPerInstruction = 32;
@@ -59,6 +59,8 @@ export class Automaton {
   readonly #sets: readonly CodeSet[];
   /** For each instruction, the position of its set in `#sets`. */
   readonly #setAt: readonly number[];
+  /** The cost of looking a character up in all sets. */
+  readonly #classifySteps: number;
   readonly #anchored: boolean;
   readonly #marksWords: boolean;
   readonly #heldMax: number;
@@ -81,6 +83,7 @@ export class Automaton {
     const sets = new Set<CodeSet>();
     for (const instruction of program) if (instruction.kind === "set") sets.add(instruction.set);
     this.#sets = [...sets];
+    this.#classifySteps = this.#sets.reduce((sum, set) => sum + stepsPerInstruction + lookupSteps(set), stepsPerNewCharacter);
     const positions = new Map(this.#sets.map((set, at) => [set, at]));
     this.#setAt = program.map((instruction) => (instruction.kind === "set" ? (positions.get(instruction.set) as number) : -1));
     const asserts = (...kinds: readonly Assertion[]): boolean =>
@@ -112,6 +115,7 @@ export class Automaton {
 
   #advance(state: State, characters: number, budget: StepBudget | undefined): State {
     const { kind, inSet } = this.#classes[characters] as CharacterClass;
+    budget?.spend(stepsPerTransition);
     const open = this.#follow(state, kind, budget);
     let next: State;
     if (open === undefined) next = matched;
@@ -138,18 +142,16 @@ export class Automaton {
     const open: number[] = [];
     // A match may begin anywhere, so the beginning is followed, too.
     const waiting = [0, ...pcs];
-    let visited = 0;
     for (let pc = waiting.pop(); pc !== undefined; pc = waiting.pop()) {
       if (this.#reached[pc] === step) continue;
       this.#reached[pc] = step;
-      visited++;
+      budget?.spend(stepsPerInstruction);
       const instruction = this.#program[pc] as Instruction;
       if (instruction.kind === "match") return undefined;
       if (instruction.kind === "set") open.push(pc);
       else if (instruction.kind === "fork") waiting.push(instruction.a, instruction.b);
       else if (holds(instruction.at, before, after)) waiting.push(pc + 1);
     }
-    budget?.spend(stepsPerInstruction * visited);
     return open;
   }
 
@@ -166,7 +168,7 @@ export class Automaton {
 
   /** Returns the class of a character that has none yet. */
   #classify(code: number, budget: StepBudget | undefined): number {
-    budget?.spend(stepsPerInstruction * this.#sets.length);
+    budget?.spend(this.#classifySteps);
     const kind = kindOf(code, this.#marksWords);
     const inSet = this.#sets.map((set) => code !== endCode && hasCodePoint(set, code));
     const name = `${kind}${inSet.map(Number).join("")}`;
@@ -197,6 +199,9 @@ export class Automaton {
 
 /** Computing a state costs more for each place than reading a character. */
 const stepsPerInstruction = 4;
+/** The fixed costs of filling an entry of the tables. */
+const stepsPerTransition = 16;
+const stepsPerNewCharacter = 16;
 
 /** `before` and `after` are code points, or undefined at the ends of the text. */
 export function assertionHolds(assertion: Assertion, before = endCode, after = endCode): boolean {

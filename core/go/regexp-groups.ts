@@ -6,7 +6,7 @@
 import type { StepBudget } from "../types/budget.ts";
 import { assertionHolds } from "./regexp-automaton.ts";
 import type { Instruction } from "./regexp-program.ts";
-import { hasCodePoint } from "./regexp-sets.ts";
+import { hasCodePoint, lookupSteps } from "./regexp-sets.ts";
 
 const stepsPerTry = 8;
 
@@ -38,7 +38,7 @@ export function findGroups(program: readonly Instruction[], text: string, budget
     const code = codes[at];
     if (instruction.kind === "match") return groupsOf(marks, codes);
     if (instruction.kind === "set") {
-      budget?.spend(instruction.set.ranges.length + stepsPerTry * instruction.set.properties.length);
+      budget?.spend(lookupSteps(instruction.set));
       if (code !== undefined && hasCodePoint(instruction.set, code)) ways.push({ pc: pc + 1, at: at + 1, marks });
     } else if (instruction.kind === "assert") {
       if (assertionHolds(instruction.at, codes[at - 1], code)) ways.push({ pc: pc + 1, at, marks });

@@ -2,6 +2,7 @@
  * Go's regular expressions (RE2 syntax) to trees. Faults are worded as Go words them, because
  * Consul's errors show them.
  */
+import { type CodeSet, otherCasesOf } from "./regexp-sets.ts";
 
 export type RegexSyntaxTree =
   | { readonly kind: "set"; readonly set: CodeSet }
@@ -17,18 +18,10 @@ export type RegexSyntaxTree =
       readonly max: number;
       readonly counted: boolean;
       readonly isLazy: boolean;
+      /** Whether `inner` can match without consuming a character. */
+      readonly isInnerNullable: boolean;
     };
 export type Assertion = "textStart" | "textEnd" | "lineStart" | "lineEnd" | "wordEdge" | "noWordEdge";
-
-/**
- * Code points: ranges with both ends, or a Unicode property; `folded` also takes the other case.
- */
-export interface CodeSet {
-  readonly ranges: readonly (readonly [number, number])[];
-  readonly properties: readonly { readonly test: RegExp; readonly negated: boolean }[];
-  readonly negated: boolean;
-  readonly folded: boolean;
-}
 
 interface Flags {
   readonly fold: boolean;
@@ -129,6 +122,8 @@ function syntaxError(code: string, shown: string): RegexSyntaxError {
 class Parser {
   readonly #source: string;
   readonly #marksGroups: boolean;
+  /** The position of the last ":]". It spares a search to the end for each "[:". */
+  readonly #lastPosixEnd: number;
   #groups = 0;
   #at = 0;
   #nesting = 0;
@@ -137,6 +132,7 @@ class Parser {
   constructor(source: string, marksGroups: boolean) {
     this.#marksGroups = marksGroups;
     this.#source = source;
+    this.#lastPosixEnd = source.lastIndexOf(":]");
   }
 
   parse(): RegexSyntaxTree {
@@ -176,8 +172,10 @@ class Parser {
       // The repetition applies to the last item pushed, also across flags, which push nothing.
       const inner = parts.pop();
       if (inner === undefined) throw syntaxError("missing argument to repetition operator", shown);
-      const repeat: RegexSyntaxTree = { kind: "repeat", inner, ...bounds, isLazy };
-      if (bounds.counted && !withinRepeatMax(repeat, repeatMax)) throw syntaxError("invalid repeat count", shown);
+      const repeat: RegexSyntaxTree = { kind: "repeat", inner, ...bounds, isLazy, isInnerNullable: isNullable(inner) };
+      // Only counts from 2 on multiply. They cannot nest deeply, so no part is checked often.
+      const multiplies = bounds.min >= 2 || (bounds.max >= 2 && bounds.max !== Number.POSITIVE_INFINITY);
+      if (multiplies && !withinRepeatMax(repeat, repeatMax)) throw syntaxError("invalid repeat count", shown);
       parts.push(repeat);
       lastRepeat = start;
     }
@@ -200,12 +198,13 @@ class Parser {
     if (this.#take("*")) return { min: 0, max: Number.POSITIVE_INFINITY, counted: false };
     if (this.#take("+")) return { min: 1, max: Number.POSITIVE_INFINITY, counted: false };
     if (this.#take("?")) return { min: 0, max: 1, counted: false };
-    const counted = /^\{(0|[1-9][0-9]*)(?:(,)(0|[1-9][0-9]*)?)?\}/.exec(this.#source.slice(this.#at, this.#at + 40));
+    if (this.#source[this.#at] !== "{") return undefined;
+    const counted = /^\{(0|[1-9][0-9]*)(?:(,)(0|[1-9][0-9]*)?)?\}/.exec(this.#source.slice(this.#at));
     if (counted === null) return undefined;
     const [shown, low, comma, high] = counted as unknown as [string, string, string | undefined, string | undefined];
     const min = Number(low);
     const max = comma === undefined ? min : high === undefined ? Number.POSITIVE_INFINITY : Number(high);
-    if (min > repeatMax || (max !== Number.POSITIVE_INFINITY && (max > repeatMax || max < min)))
+    if (min > repeatMax || (high !== undefined && (max > repeatMax || max < min)))
       throw syntaxError("invalid repeat count", shown);
     this.#at += shown.length;
     return { min, max, counted: true };
@@ -257,10 +256,11 @@ class Parser {
    * it.
    */
   #groupKind(start: number): "capture" | "group" | "flags" {
-    if (this.#source.startsWith("P<", this.#at) && this.#at + 2 < this.#source.length) {
+    const opening = ["P<", "<"].find((each) => this.#source.startsWith(each, this.#at));
+    if (opening !== undefined && this.#at + opening.length < this.#source.length) {
       const end = this.#source.indexOf(">", this.#at);
       if (end < 0) throw syntaxError("invalid named capture", this.#source.slice(start));
-      if (!/^[A-Za-z0-9_]+$/.test(this.#source.slice(this.#at + 2, end)))
+      if (!/^[A-Za-z0-9_]+$/.test(this.#source.slice(this.#at + opening.length, end)))
         throw syntaxError("invalid named capture", this.#source.slice(start, end + 1));
       this.#at = end + 1;
       return "capture";
@@ -415,17 +415,23 @@ class Parser {
   }
 
   #posix(ranges: Range[]): boolean {
-    const named = /^\[:(\^?)([a-z]*):\]/.exec(this.#source.slice(this.#at, this.#at + 16));
-    if (named === null) return false;
-    const found = Object.hasOwn(posixRanges, named[2] as string) ? posixRanges[named[2] as string] : undefined;
-    if (found === undefined) throw syntaxError("invalid character class range", named[0]);
-    ranges.push(...(named[1] === "^" ? complement(found, this.#flags.fold) : found));
-    this.#at += named[0].length;
+    if (!this.#source.startsWith("[:", this.#at) || this.#lastPosixEnd < this.#at + 2) return false;
+    const shown = this.#source.slice(this.#at, this.#source.indexOf(":]", this.#at + 2) + 2);
+    const isNegated = shown[2] === "^";
+    const name = shown.slice(isNegated ? 3 : 2, -2);
+    const found = Object.hasOwn(posixRanges, name) ? posixRanges[name] : undefined;
+    if (found === undefined) throw syntaxError("invalid character class range", shown);
+    ranges.push(...(isNegated ? complement(found, this.#flags.fold) : found));
+    this.#at += shown.length;
     return true;
   }
 
   #literal(code: number): RegexSyntaxTree {
-    return setOf([[code, code]], this.#flags.fold);
+    const { fold } = this.#flags;
+    // No other case leads back to some letters, such as the final sigma.
+    const others = fold && code >= 128 ? otherCasesOf(code) : [];
+    const ranges = [code, ...others].map((each): Range => [each, each]);
+    return setOf(ranges, fold);
   }
 
   #next(): string {
@@ -438,6 +444,22 @@ class Parser {
     if (!this.#source.startsWith(literal, this.#at)) return false;
     this.#at += literal.length;
     return true;
+  }
+}
+
+function isNullable(pattern: RegexSyntaxTree): boolean {
+  switch (pattern.kind) {
+    case "set":
+      return false;
+    case "assert":
+    case "mark":
+      return true;
+    case "sequence":
+      return pattern.parts.every(isNullable);
+    case "choice":
+      return pattern.parts.some(isNullable);
+    case "repeat":
+      return pattern.min === 0 || pattern.isInnerNullable;
   }
 }
 
@@ -482,8 +504,18 @@ function complement(ranges: readonly Range[], folded: boolean): Range[] {
   return outside;
 }
 
+/** The engine takes long to compile these. Only valid names are kept, of which there are few. */
+const propertyTests = new Map<string, RegExp>();
+
 /** A general category or a script, by Go's name for it. */
 function propertyTest(name: string, folded: boolean): RegExp | undefined {
+  const key = `${folded} ${name}`;
+  const test = propertyTests.get(key) ?? compileProperty(name, folded);
+  if (test !== undefined) propertyTests.set(key, test);
+  return test;
+}
+
+function compileProperty(name: string, folded: boolean): RegExp | undefined {
   if (name === "Any") return /^[\s\S]$/u;
   if (!/^[A-Z][A-Za-z_]*$/.test(name)) return undefined;
   for (const property of [`General_Category=${name}`, `Script=${name}`]) {

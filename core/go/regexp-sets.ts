@@ -1,8 +1,27 @@
 /** Whether a character belongs to a set of a regular expression. */
-import type { CodeSet } from "./regexp-parser.ts";
+
+/**
+ * Code points: ranges with both ends, or a Unicode property; `folded` also takes the other case.
+ */
+export interface CodeSet {
+  readonly ranges: readonly (readonly [number, number])[];
+  readonly properties: readonly { readonly test: RegExp; readonly negated: boolean }[];
+  readonly negated: boolean;
+  readonly folded: boolean;
+}
 
 export function hasCodePoint(set: CodeSet, code: number): boolean {
   return (inside(set, code) || (set.folded && hasOtherCase(set, code))) !== set.negated;
+}
+
+/** A test of a Unicode property costs about as much as that of so many ranges. */
+const stepsPerProperty = 8;
+/** A character is looked up as it is, and in up to four other cases. */
+const lookupsIfFolded = 5;
+
+/** The most steps that {@link hasCodePoint} takes. */
+export function lookupSteps({ ranges, properties, folded }: CodeSet): number {
+  return (ranges.length + stepsPerProperty * properties.length) * (folded ? lookupsIfFolded : 1);
 }
 
 /** The one character that a set consists of; undefined if it may be another one, too. */
@@ -25,14 +44,21 @@ function hasOtherCase(set: CodeSet, code: number): boolean {
     // The Kelvin sign is a K, and the long s an S.
     return inside(set, code ^ 32) || (lower === 107 && inside(set, 0x212a)) || (lower === 115 && inside(set, 0x17f));
   }
+  return otherCasesOf(code).some((other) => inside(set, other));
+}
+
+/** The other cases of a character beyond ASCII. The result may contain `code` itself. */
+export function otherCasesOf(code: number): number[] {
   // The dotless i has I as its upper case, but Unicode does not fold the two.
-  if (code === 0x131) return false;
+  if (code === 0x131) return [];
   const character = String.fromCodePoint(code);
   const [lower, upper] = [character.toLowerCase(), character.toUpperCase()];
-  return [lower, upper, lower.toUpperCase(), upper.toLowerCase()].some((other) => {
+  const codes: number[] = [];
+  for (const other of [lower, upper, lower.toUpperCase(), upper.toLowerCase()]) {
     const otherCode = other.codePointAt(0) as number;
-    return String.fromCodePoint(otherCode).length === other.length && inside(set, otherCode);
-  });
+    if (String.fromCodePoint(otherCode).length === other.length) codes.push(otherCode);
+  }
+  return codes;
 }
 
 function inside(set: CodeSet, code: number): boolean {

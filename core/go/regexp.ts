@@ -22,9 +22,10 @@
  *   cases recorded from Consul               53 of 55    all          tests/cases/go/regex.txt
  *   minified                                 150 kB      10 kB
  *
- * For 80,000 generated patterns and 11 texts both engines gave the same results.
+ * tests/fuzz/regexp-re2js.test.ts compares both engines on generated patterns and texts.
  */
-import type { StepBudget } from "../types/budget.ts";
+import { type StepBudget, searchSteps } from "../types/budget.ts";
+import { regexpLengthMax } from "../types/work-limits.ts";
 import { Automaton } from "./regexp-automaton.ts";
 import { findGroups } from "./regexp-groups.ts";
 import { type RequiredLiterals, requiredLiteralsOf } from "./regexp-literals.ts";
@@ -40,15 +41,14 @@ export interface LinearRegex {
 }
 
 /**
- * `error` is Go's whole text: "error parsing regexp: missing closing ): `(`". `size` is the number
- * of instructions, to which the time and memory of compiling are proportional.
+ * `error` is Go's whole text: "error parsing regexp: missing closing ): `(`". The work for one
+ * pattern has fixed limits. A caller that compiles many passes a `budget`, whose error is thrown
+ * when it is spent.
  */
-export function compileRegex(
-  source: string,
-): { readonly regex: LinearRegex; readonly size: number } | { readonly error: string } {
-  const compiled = compile(source, false);
+export function compileRegex(source: string, budget?: StepBudget): { readonly regex: LinearRegex } | { readonly error: string } {
+  const compiled = compile(source, false, budget);
   if ("error" in compiled) return compiled;
-  return { regex: new Compiled(compiled.program, requiredLiteralsOf(compiled.pattern)), size: compiled.program.length };
+  return { regex: new Compiled(compiled.program, requiredLiteralsOf(compiled.pattern)) };
 }
 
 /** See {@link findGroups}. */
@@ -56,23 +56,35 @@ export type GroupFinder = (text: string, budget?: StepBudget) => ReadonlyMap<num
 
 /** Compiles for Go's FindStringSubmatch. `error` is as in {@link compileRegex}. */
 export function compileGroupFinder(source: string): GroupFinder | { readonly error: string } {
-  const compiled = compile(source, true);
+  const compiled = compile(source, true, undefined);
   return "error" in compiled ? compiled : (text, budget) => findGroups(compiled.program, text, budget);
 }
+
+/** The costs of compiling. */
+const stepsPerCharacter = 20;
+const stepsPerInstruction = 50;
+const stepsPerExpandedPart = 2;
 
 function compile(
   source: string,
   marksGroups: boolean,
+  budget: StepBudget | undefined,
 ): { readonly pattern: RegexSyntaxTree; readonly program: readonly Instruction[] } | { readonly error: string } {
+  if (source.length > regexpLengthMax) return tooLarge(source, `it has more than ${regexpLengthMax} characters`);
+  budget?.spend(stepsPerCharacter * source.length);
   const parsed = parseRegex(source, marksGroups);
   if ("error" in parsed) return parsed;
-  const program = compileProgram(parsed.pattern);
-  if (program === undefined) return { error: `error parsing regexp: expression too large: \`${source.slice(0, 100)}\`` };
-  return { ...parsed, program };
+
+  const compiled = compileProgram(parsed.pattern);
+  if ("exceeded" in compiled) return tooLarge(source, compiled.exceeded);
+  const { program, expandedParts } = compiled;
+  budget?.spend(stepsPerInstruction * program.length + stepsPerExpandedPart * expandedParts);
+  return { pattern: parsed.pattern, program };
 }
 
-/** The engine's own search compares about as many characters at once. */
-const searchedPerStep = 8;
+function tooLarge(source: string, reason: string): { readonly error: string } {
+  return { error: `error parsing regexp: expression too large: \`${source.slice(0, 100)}\`: ${reason}` };
+}
 
 class Compiled implements LinearRegex {
   readonly #program: readonly Instruction[];
@@ -87,7 +99,7 @@ class Compiled implements LinearRegex {
   test(text: string, budget?: StepBudget): boolean {
     const literals = this.#literals;
     if (literals !== undefined) {
-      budget?.spend(literals.anyOf.length * (1 + text.length / searchedPerStep));
+      for (const literal of literals.anyOf) budget?.spend(1 + searchSteps(text, literal));
       if (!literals.anyOf.some((literal) => text.includes(literal))) return false;
       if (literals.isExact) return true;
     }

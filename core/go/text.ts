@@ -80,9 +80,10 @@ export function goUnquote(literal: string): string | undefined {
   const bytes: number[] = [];
   for (let at = 0; at < body.length; ) {
     if (body[at] !== "\\") {
-      const character = String.fromCodePoint(body.codePointAt(at) as number);
-      bytes.push(...utf8(character));
-      at += character.length;
+      const backslash = body.indexOf("\\", at);
+      const end = backslash < 0 ? body.length : backslash;
+      for (const byte of utf8(body.slice(at, end))) bytes.push(byte);
+      at = end;
       continue;
     }
     const read = escapeAt(body, at + 1);

@@ -5,6 +5,7 @@
 import { parseJson } from "../go/json.ts";
 import { badRequest, messageOf } from "../types/errors.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
+import { repeatedBlockNamesLengthMax } from "../types/work-limits.ts";
 import { depthMax, formatParseError, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 
@@ -21,6 +22,7 @@ class JsonTree {
   #at: HclPosition = { line: 1, column: 1 };
   #lineStart = 0;
   #partsRead = 0;
+  #repeatedNamesLength = 0;
 
   constructor(text: string) {
     this.#text = text;
@@ -41,11 +43,18 @@ class JsonTree {
   /** A list of objects stands for a repeated block. */
   *#field(depth: number): Steps<HclItem[]> {
     if (!this.#word.startsWith('"')) this.#fail("expected a name in quotes");
-    const keys = [this.#literal()];
+    const name = this.#literal();
+    const keys = [name];
     this.#expect(":");
     const value = yield* this.#value(depth + 1);
     const isRepeated = value.kind === "list" && value.nodes.length > 0 && value.nodes.every(({ kind }) => kind === "object");
-    return (isRepeated ? value.nodes : [value]).map((each) => ({ keys, value: each }));
+    if (!isRepeated) return [{ keys, value }];
+
+    // Whoever reads the tree handles the name once for each block.
+    this.#repeatedNamesLength += name.text.length * value.nodes.length;
+    if (this.#repeatedNamesLength > repeatedBlockNamesLengthMax)
+      this.#fail(`the names of repeated blocks add up to more than ${repeatedBlockNamesLengthMax} characters`);
+    return value.nodes.map((each) => ({ keys, value: each }));
   }
 
   *#value(depth: number): Steps<HclNode> {

@@ -1,5 +1,7 @@
 import { compileRegex } from "../go/regexp.ts";
+import { StepBudget } from "../types/budget.ts";
 import type { Millis } from "../types/ids.ts";
+import { serfQueryFilterLimits } from "../types/work-limits.ts";
 import type { Member } from "./member.ts";
 import { type Query, type QueryResponse, responseFlags } from "./messages.ts";
 
@@ -111,9 +113,22 @@ export class QueryRing {
 
 /**
  * True when `query` is meant for the member `name` with `tags`. A filter that cannot be understood
- * excludes the member.
+ * excludes the member, and so do filters that take too long together.
  */
 export function passesFilters(query: Query, name: string, tags: Readonly<Record<string, string>>): boolean {
+  const budget = new StepBudget(serfQueryFilterLimits, () => new FiltersTooCostly());
+  try {
+    return passesWithin(budget, query, name, tags);
+  } catch (error) {
+    if (error instanceof FiltersTooCostly) return false;
+    throw error;
+  }
+}
+
+/** Thrown and caught in this file. */
+class FiltersTooCostly extends Error {}
+
+function passesWithin(budget: StepBudget, query: Query, name: string, tags: Readonly<Record<string, string>>): boolean {
   for (const filter of query.filters ?? []) {
     if (filter.kind === "unknown") return false;
     if (filter.kind === "nodes") {
@@ -121,8 +136,10 @@ export function passesFilters(query: Query, name: string, tags: Readonly<Record<
       continue;
     }
     if (filter.expression.length > expressionLengthMax) return false;
-    const compiled = compileRegex(filter.expression);
-    if (!("regex" in compiled) || !compiled.regex.test(tags[filter.tag] ?? "")) return false;
+    const compiled = compileRegex(filter.expression, budget);
+    // The sender chooses the name, which may be "constructor".
+    const value = Object.hasOwn(tags, filter.tag) ? (tags[filter.tag] as string) : "";
+    if (!("regex" in compiled) || !compiled.regex.test(value, budget)) return false;
   }
   return true;
 }

@@ -31,6 +31,18 @@ export class StepBudget {
   }
 }
 
+/** The engine's own search compares about as many characters at once. */
+const searchedPerStep = 8;
+/** For a longer text, the search may compare most of it again at each position. */
+const linearSearchLengthMax = 256;
+
+/** The cost of `within.includes(sought)`. */
+export function searchSteps(within: string | readonly string[], sought: string): number {
+  const steps = within.length / searchedPerStep;
+  if (sought.length <= linearSearchLengthMax || within.length < sought.length) return steps;
+  return (steps * sought.length) / searchedPerStep;
+}
+
 /** Throws `bad-request` when it is spent. */
 export function filterBudget(isInTurns: boolean): StepBudget {
   return new StepBudget(isInTurns ? multiTurnFilterLimits : singleTurnFilterLimits, filterTooCostly);

@@ -15,6 +15,8 @@ const nanosecondsOf: ReadonlyMap<string, number> = new Map([
 /** Go keeps a duration in 64 bits of nanoseconds: about 292 years. */
 export const nanosecondsMax = 2 ** 63;
 const fractionDigitsMax = 18;
+/** Go takes any number of parts, but a megabyte of them would block the thread for too long. */
+const lengthMax = 1024;
 
 export type ParsedDuration =
   | { readonly kind: "duration"; readonly millis: Millis }
@@ -26,6 +28,7 @@ export type ParsedDuration =
  * messages end in it.
  */
 export function parseDuration(text: string): ParsedDuration {
+  if (text.length > lengthMax) return { kind: "invalid", error: `time: invalid duration: more than ${lengthMax} characters` };
   const invalid: ParsedDuration = { kind: "invalid", error: `time: invalid duration "${text}"` };
   const negative = text.startsWith("-");
   let rest = negative || text.startsWith("+") ? text.slice(1) : text;

@@ -82,6 +82,18 @@ export const multiTurnFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOn
 export const singleTurnFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilterLimits: StepLimits = { steps: 4_000_000, stepsAtOnce };
+/** A whole event has at most as many bytes, so no longer filter could be sent. */
+export const eventFilterLengthMax = 512;
+/** For all filters of a Serf query, which every member applies at once. */
+export const serfQueryFilterLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce };
+
+// ---- Regular expressions. Compiling one within these limits takes a few milliseconds.
+
+export const regexpLengthMax = 16 * 1024;
+/** Counted repetitions multiply: `(abcde){1000}` is refused. */
+export const regexpInstructionsMax = 4000;
+/** The parts of a pattern with all repetitions expanded. Some, like `()`, need no instruction. */
+export const regexpExpandedPartsMax = 32_000;
 
 // ---- Prepared queries
 
@@ -99,6 +111,8 @@ export const queryTemplateLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce
 // ---- The rules of ACLs, in characters. A rule has about fifty.
 
 export const policyCharactersMax = 256 * 1024;
+/** In JSON, a list of blocks shares one name. This counts the name once for each block. */
+export const repeatedBlockNamesLengthMax = 2 * 1024 * 1024;
 /** All policies and identities of a token and its roles. About a second, in turns. */
 export const tokenRulesCharactersMax = 4 * 1024 * 1024;
 /** An identity or a templated policy counts as a text of this length. */

@@ -24,6 +24,7 @@ import { userEventFilterBudget } from "../../types/budget.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
+import { eventFilterLengthMax } from "../../types/work-limits.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {
@@ -106,27 +107,34 @@ export class Events implements EventsApi {
   }
 
   *#concerns(event: UserEvent): Steps<boolean> {
-    const { config, local, logger } = this.#options;
+    const { logger } = this.#options;
     if (event.version > userEventVersion)
       logger.log("warn", "Event version may have unsupported features", { version: event.version, event: event.id });
+    try {
+      return yield* this.#passesFilters(event);
+    } catch (error) {
+      logger.log("error", "Failed to apply the filters of an event", { event: event.id, error: messageOf(error) });
+      return false;
+    }
+  }
+
+  /** Throws `rejected` if the filters take too long. */
+  *#passesFilters(event: UserEvent): Steps<boolean> {
+    const { config, local } = this.#options;
+    const budget = userEventFilterBudget();
     if (event.nodeFilter !== "") {
       const node = this.#filter("node", event.nodeFilter, event);
-      if (node === undefined || !node.test(config().nodeName)) return false;
+      if (node === undefined || !node.test(config().nodeName, budget)) return false;
     }
     if (event.serviceFilter === "") return true;
     const service = this.#filter("service", event.serviceFilter, event);
     const tag = event.tagFilter === "" ? anything : this.#filter("tag", event.tagFilter, event);
     if (service === undefined || tag === undefined) return false;
     // As in Consul, filters see services by their IDs. They ignore a name that differs from the ID.
-    const budget = userEventFilterBudget();
-    try {
-      for (const [id, { service: fields }] of local.services) {
-        budget.begin();
-        if (service.test(id, budget) && (tag === anything || fields.tags.some((each) => tag.test(each, budget)))) return true;
-        yield;
-      }
-    } catch (error) {
-      logger.log("error", "Failed to apply the filters of an event", { event: event.id, error: messageOf(error) });
+    for (const [id, { service: fields }] of local.services) {
+      budget.begin();
+      if (service.test(id, budget) && (tag === anything || fields.tags.some((each) => tag.test(each, budget)))) return true;
+      yield;
     }
     return false;
   }
@@ -136,7 +144,7 @@ export class Events implements EventsApi {
    * should have refused it.
    */
   #filter(kind: "node" | "service" | "tag", source: string, event: UserEvent): LinearRegex | undefined {
-    const compiled = compileRegex(source);
+    const compiled = compileEventFilter(source);
     if ("regex" in compiled) return compiled.regex;
     const fields = { filter: source, event: event.id, error: compiled.error };
     this.#options.logger.log("error", `Failed to parse ${kind} filter for event`, fields);
@@ -146,13 +154,19 @@ export class Events implements EventsApi {
 
 const anything: LinearRegex = { test: () => true };
 
+/** The limit on the length keeps this cheap, because it runs before the token is checked. */
+function compileEventFilter(source: string): ReturnType<typeof compileRegex> {
+  if (source.length <= eventFilterLengthMax) return compileRegex(source);
+  return { error: `it has ${source.length} characters, but a whole event may have only ${eventFilterLengthMax} bytes` };
+}
+
 /** Throws `rejected` in Consul's words. */
 function validate({ name, nodeFilter, serviceFilter, tagFilter }: EventToFire): void {
   if (name === "") throw rejected("User event missing name");
   if (tagFilter !== "" && serviceFilter === "") throw rejected("Cannot provide tag filter without service filter");
   const filters = { node: nodeFilter, service: serviceFilter, tag: tagFilter };
   for (const [kind, source] of Object.entries(filters)) {
-    const compiled = compileRegex(source);
+    const compiled = compileEventFilter(source);
     if ("error" in compiled) throw rejected(`Invalid ${kind} filter: ${compiled.error}`);
   }
 }

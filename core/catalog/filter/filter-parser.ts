@@ -40,6 +40,8 @@ const nestingMax = 100;
  * allow only a fraction of this length.
  */
 const lengthMax = 64 * 1024;
+/** Further errors are not reported, because finding the position of each reads the whole text. */
+const errorsMax = 8;
 
 /** The expression, or the error in Consul's words. */
 export function parseFilter(text: string): { readonly expression: Expression } | { readonly error: string } {
@@ -47,6 +49,10 @@ export function parseFilter(text: string): { readonly expression: Expression } |
   return new Parser(text).parse();
 }
 
+/** A literal text, or something that errors show as `want`. */
+type Expectation = string | { readonly want: string };
+
+const endOfText = { want: "EOF" };
 const whitespace = { want: "[ \\t\\r\\n]", test: /[ \t\r\n]/y };
 const letter = { want: "[a-zA-Z]", test: /[a-zA-Z]/y };
 const wordCharacter = { want: "[a-zA-Z0-9_]", test: /[a-zA-Z0-9_]/y };
@@ -81,9 +87,9 @@ class Parser {
   #tooDeep = false;
   /** The farthest position at which something was expected, and what was expected there. */
   #farthest = 0;
-  readonly #wanted = new Set<string>();
+  #wanted: Expectation[] = [];
   /** Errors that have a name, in order, each once. */
-  readonly #errors = new Set<string>();
+  readonly #errors: { readonly at: number; readonly message: string }[] = [];
 
   constructor(text: string) {
     this.#text = text;
@@ -98,7 +104,8 @@ class Parser {
       complete = this.#atEnd();
     }
     if (this.#tooDeep) return { error: `the filter expression nests more than ${nestingMax} parentheses` };
-    if (this.#errors.size > 0) return { error: [...this.#errors].join("\n") };
+    if (this.#errors.length > 0)
+      return { error: this.#errors.map(({ at, message }) => `${this.#position(at)}: ${message}`).join("\n") };
     if (expression !== undefined && complete) return { expression };
     return { error: `${this.#position(this.#farthest)}: no match found, expected: ${this.#expected()}` };
   }
@@ -326,7 +333,7 @@ class Parser {
 
   #atEnd(): boolean {
     if (this.#at === this.#text.length) return true;
-    this.#want("EOF");
+    this.#want(endOfText);
     return false;
   }
 
@@ -335,31 +342,34 @@ class Parser {
       this.#at += literal.length;
       return true;
     }
-    this.#want(JSON.stringify(literal));
+    this.#want(literal);
     return false;
   }
 
-  #one({ want, test }: { readonly want: string; readonly test: RegExp }): boolean {
+  #one(characters: { readonly want: string; readonly test: RegExp }): boolean {
+    const { test } = characters;
     test.lastIndex = this.#at;
     if (test.test(this.#text)) {
       this.#at++;
       return true;
     }
-    this.#want(want);
+    this.#want(characters);
     return false;
   }
 
-  #want(want: string): void {
+  #want(want: Expectation): void {
     if (this.#at < this.#farthest) return;
     if (this.#at > this.#farthest) {
       this.#farthest = this.#at;
-      this.#wanted.clear();
+      this.#wanted = [];
     }
-    this.#wanted.add(want);
+    this.#wanted.push(want);
   }
 
   #addError(rule: string, at: number, what: string): void {
-    this.#errors.add(`${this.#position(at)}: rule ${rule}: ${what}`);
+    if (this.#errors.length === errorsMax) return;
+    const message = `rule ${rule}: ${what}`;
+    if (!this.#errors.some((error) => error.at === at && error.message === message)) this.#errors.push({ at, message });
   }
 
   /**
@@ -387,9 +397,10 @@ class Parser {
   }
 
   #expected(): string {
-    const end = this.#wanted.delete("EOF");
-    const wanted = [...this.#wanted].sort();
-    if (end) wanted.push("EOF");
+    const names = new Set(this.#wanted.map((each) => (typeof each === "string" ? JSON.stringify(each) : each.want)));
+    const end = names.delete(endOfText.want);
+    const wanted = [...names].sort();
+    if (end) wanted.push(endOfText.want);
     const last = wanted.pop() ?? "";
     return wanted.length === 0 ? last : `${wanted.join(", ")} or ${last}`;
   }

@@ -14,7 +14,7 @@ import { compileRegex } from "../../go/regexp.ts";
 import { goQuote } from "../../go/text.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { fieldGetter, type RecordShape } from "../../schema/table.ts";
-import type { StepBudget } from "../../types/budget.ts";
+import { type StepBudget, searchSteps } from "../../types/budget.ts";
 import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 
@@ -38,10 +38,8 @@ export function isCostly(expression = ""): boolean {
 
 /** The cost of comparing a field besides that of its characters, in steps. */
 const stepsPerComparison = 4;
-/** The cost of compiling an instruction of a regular expression. */
-const stepsPerInstruction = 50;
-/** The engine's own search compares about as many characters at once. */
-const searchedPerStep = 8;
+/** For each row, so many characters of the filter cost a step. This pays for its operators. */
+const filterCharactersPerStep = 8;
 
 /**
  * Undefined for "", which filters nothing. Throws `rejected` with Consul's text. Compiling and the
@@ -54,6 +52,7 @@ export function compileFilter<Row>(expression: string, fields: RecordShape<Row>,
   const matches = compile(parsed.expression, fields, budget);
   return (row) => {
     budget.begin();
+    budget.spend(expression.length / filterCharactersPerStep);
     return matches(row);
   };
 }
@@ -92,7 +91,7 @@ function compileMatch(match: Match, fields: StructShape, budget: StepBudget): Te
       rejected(`${filterErrorPrefix}Failed to coerce value ${goQuote(value)} for selector ${selector}: ${why}`),
     pattern: (value, why) => rejected(`${filterErrorPrefix}Failed to compile regular expression ${goQuote(value)}: ${why}`),
   });
-  return follow(path, match, test);
+  return follow(path, match, test, budget);
 }
 
 /** The shapes along the selector's path. */
@@ -114,11 +113,14 @@ function partOf(shape: Shape, name: string): Shape | undefined {
 }
 
 /** Makes a test of a row: it follows the path to the value, and tests the value. */
-function follow(path: readonly Shape[], match: Match, test: Test): Test {
+function follow(path: readonly Shape[], match: Match, test: Test, budget: StepBudget): Test {
   return path.reduceRight((next: Test, shape, at): Test => {
     const [name, above, convert] = [match.selector[at] as string, path[at - 1], comparable(shape)];
     const passesList = shape.kind === "list" && at < path.length - 1;
-    const read = (value: unknown) => (passesList ? (convert(value) as never[]).some(next) : next(convert(value) as never));
+    const read = (value: unknown) => {
+      if (Array.isArray(value)) budget.spend(value.length);
+      return passesList ? (convert(value) as never[]).some(next) : next(convert(value) as never);
+    };
     if (above?.kind === "map") return throughKey(name, read, missing(match.operator, above));
     const get = fieldGetter(shape, name);
     return (parent) => read(get(parent ?? {}));
@@ -186,17 +188,21 @@ function positiveTest(operator: Operator, wanted: string, field: Shape, options:
     case "Not In":
       if (field.kind === "map") return (value: object | undefined) => value !== undefined && Object.hasOwn(value, wanted);
       return (value: string | readonly string[]) => {
-        options.budget.spend(value.length / searchedPerStep);
+        options.budget.spend(searchSteps(value, wanted));
         return value.includes(wanted);
       };
     case "Is Empty":
     case "Is Not Empty":
-      return (value: object | undefined) => value === undefined || Object.keys(value).length === 0;
+      if (field.kind === "list") return (value: readonly unknown[]) => value.length === 0;
+      return (value: object | undefined) => {
+        const { length } = Object.keys(value ?? {});
+        options.budget.spend(length);
+        return length === 0;
+      };
     case "Matches":
     case "Not Matches": {
-      const compiled = compileRegex(wanted);
+      const compiled = compileRegex(wanted, options.budget);
       if ("error" in compiled) throw options.pattern(wanted, compiled.error);
-      options.budget.spend(stepsPerInstruction * compiled.size);
       return (value: string) => compiled.regex.test(value, options.budget);
     }
     default:

@@ -23,7 +23,7 @@ import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 import { nearSortInvalidationTopics } from "./catalog.ts";
-import { filterAndSortRows, hasTags, matchesNodeMeta } from "./select.ts";
+import { filterAndSortRows, matchesNodeMeta, tagsMatcher } from "./select.ts";
 
 const nodesAndServices: readonly Topic[] = [topics.nodes, topics.services];
 const nodesServicesAndChecks: readonly Topic[] = [topics.nodes, topics.services, topics.checks];
@@ -171,8 +171,9 @@ export function* selectInstances(
   const matches = compileFilter(query.filter ?? "", checkServiceNodeFields, filterBudget(true));
   const [tags, nodeMeta] = [query.tags ?? [], Object.entries(query.nodeMeta ?? {})];
   if (matches === undefined && tags.length + nodeMeta.length === 0) return byHealth(all, query);
+  const hasTags = tagsMatcher(tags);
   const isWanted = (one: CheckServiceNode): boolean =>
-    hasTags(one.service.tags, tags) && matchesNodeMeta(one.node, nodeMeta) && matches?.(one) !== false;
+    hasTags(one.service.tags) && matchesNodeMeta(one.node, nodeMeta) && matches?.(one) !== false;
   return byHealth(yield* filterInSteps(all, isWanted), query);
 }
 
@@ -281,11 +282,12 @@ function* tagged<Instance extends ServiceInstance>(
     });
     return instances;
   }
-  if (resultFilter === undefined) return yield* joined(rows.filter((row) => hasTags(row.tags, tags)));
+  const hasTags = tagsMatcher(tags);
+  if (resultFilter === undefined) return yield* joined(rows.filter((row) => hasTags(row.tags)));
   // The proxies and gateways of a service have no single index, and a missing service has none.
   const index = through === undefined ? tables.indexOf(topics.service(name)) : undefined;
   const all = yield* index === undefined ? joined(rows) : tables.sharedRows.of(`${kind} ${name}`, index, () => joined(rows));
-  return all.filter(({ node, service }) => hasTags(service.tags, tags) || !resultFilter.instance({ node, service }));
+  return all.filter(({ node, service }) => hasTags(service.tags) || !resultFilter.instance({ node, service }));
 }
 
 function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | undefined {

@@ -56,12 +56,13 @@ export function matchesNodeMeta(
   return wanted.every(([key, value]) => Object.hasOwn(meta, key) && meta[key] === value);
 }
 
-/** True when all `wanted` tags are among `tags`. Case is ignored. */
-export function hasTags(tags: readonly string[], wanted: readonly string[]): boolean {
-  return wanted.every((tag) => {
-    const folded = tag.toLowerCase();
-    return tags.some((own) => own.toLowerCase() === folded);
-  });
+/**
+ * Returns a test whether all `wanted` tags are among an instance's. Case is ignored. A request may
+ * repeat a tag any number of times, so the time of the test must not grow with that.
+ */
+export function tagsMatcher(wanted: readonly string[]): (tags: readonly string[]) => boolean {
+  const distinct = [...new Set(wanted.map((tag) => tag.toLowerCase()))];
+  return (tags) => distinct.every((tag) => tags.some((own) => own.toLowerCase() === tag));
 }
 
 /**

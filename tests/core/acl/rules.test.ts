@@ -44,6 +44,12 @@ describe("ACL policy rules", () => {
     assert.throws(() => finish(parseRules(" ".repeat(policyCharactersMax + 1))), /split them into several policies/);
   });
 
+  it("parseRules refuses JSON in which many blocks share a long name", () => {
+    const blocksNamed = (name: string) => `{"key":{"${name}":[${'{"policy":"read"},'.repeat(5000)}]}}`;
+    assert.equal(finish(parseRules(blocksNamed("a".repeat(100)))).length, 5000);
+    assert.throws(() => finish(parseRules(blocksNamed("a".repeat(100_000)))), /add up to more than 2097152 characters/);
+  });
+
   it("rulesText escapes names so that none can inject an ACL rule", () => {
     const unit = fc.constantFrom('"', "\\", "${", "}", "\n", "\r", "\0", "\x1b", "é", "😀", "\u202e", ' acl = "write" ');
     fc.assert(

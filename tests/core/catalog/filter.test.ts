@@ -158,3 +158,23 @@ describe("filter expressions", () => {
     );
   });
 });
+
+describe("the cost of a filter", () => {
+  it("parseFilter reports only the first eight errors", () => {
+    const parsed = parseFilter(Array(5000).fill('a == "\\q"').join(" or "));
+    assert.ok("error" in parsed);
+    assert.equal(parsed.error.split("\n").length, 8);
+  });
+
+  const longText = "a".repeat(4000);
+  const node = { ...(instances[0] as ServiceInstance).node, address: longText, meta: {} };
+  for (const [what, filter] of [
+    ["keys that are missing", Array(2000).fill("Meta.missing == a").join(" or ")],
+    ["the search for a long text", `Address contains "${longText.slice(0, 1000)}b"`],
+  ] as const)
+    it(`a filter spends its budget on ${what}`, () => {
+      const matches = compileFilter(filter, nodeFields, filterBudget(false));
+      assert.equal(matches?.(node), false);
+      assert.throws(() => Array(2000).fill(node).some(matches), /takes too long/);
+    });
+});

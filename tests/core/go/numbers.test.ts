@@ -57,6 +57,10 @@ describe("a number as strconv reads it", () => {
     );
   });
 
+  it("parseFloat64 finishes on millions of digits before an invalid character", () => {
+    assert.ok("error" in parseFloat64(`${"0".repeat(2_000_000)}x`));
+  });
+
   it("atoi, parseFloat64 and parseBool name Go's strconv function in their errors", () => {
     assert.deepEqual(atoi("+12"), { value: 12 });
     assert.deepEqual(atoi("0x1"), { error: 'strconv.Atoi: parsing "0x1": invalid syntax', reason: "syntax" });

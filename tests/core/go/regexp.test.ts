@@ -70,6 +70,8 @@ describe("linear regular expressions", () => {
       ["\u212a", "k"],
       ["[j-l]", "\u212a"],
       ["É", "é"],
+      ["ς", "Σ"],
+      ["\u00b5", "\u03bc"],
     ] as const)
       assert.ok(compiled(`(?i)${pattern}`).test(text), `${pattern} ${text}`);
     assert.ok(!compiled("(?i)^ALIVE$").test("alive!"));
@@ -120,6 +122,37 @@ describe("linear regular expressions", () => {
     assert.ok("error" in deep);
   });
 
+  for (const [pattern, limit] of [
+    [`(${"()".repeat(100)}){1000}`, "it expands to more than 32000 parts"],
+    ["(abcde){1000}", "it expands to more than 4000 instructions"],
+    [`[${"a".repeat(20_000)}]`, "it has more than 16384 characters"],
+  ] as const)
+    it(`compileRegex refuses a pattern because ${limit}`, () => {
+      const error = `error parsing regexp: expression too large: \`${pattern.slice(0, 100)}\`: ${limit}`;
+      assert.deepEqual(compileRegex(pattern), { error });
+    });
+
+  it("compileRegex charges its budget for patterns that need no instructions", () => {
+    for (const pattern of ["(){1000}", "(?i)".repeat(100)]) {
+      const budget = filterBudget(false);
+      assert.throws(() => {
+        for (let count = 0; count < 1000; count++) compileRegex(pattern, budget);
+      }, /takes too long/);
+    }
+  });
+
+  it("regexp matching charges its budget for each item of a class", () => {
+    const text = Array.from({ length: 200 }, (_, at) => String.fromCodePoint(0x4e00 + at)).join("");
+    assert.equal(compiled("(?i)[\\pN]").test(text, filterBudget(false)), false);
+    assert.throws(() => compiled(`(?i)[${"\\pN".repeat(1000)}]`).test(text, filterBudget(false)), /takes too long/);
+  });
+
+  it("compileRegex refuses any unknown name of a class, and a count of any length", () => {
+    assert.deepEqual(compileRegex("[[:Alpha:]]"), { error: "error parsing regexp: invalid character class range: `[:Alpha:]`" });
+    assert.ok("error" in compileRegex(`a{1,${"9".repeat(400)}}`));
+    assert.ok(compiled("[:[:]").test("["));
+  });
+
   it("compileRegex never throws on random patterns", () => {
     fc.assert(
       fc.property(
@@ -144,6 +177,18 @@ describe("linear regular expressions", () => {
 });
 
 describe("the groups of a regular expression", () => {
+  for (const [pattern, text, groups] of [
+    ["(a*)*", "b", ["", ""]],
+    ["(|a)*", "aa", ["", ""]],
+    ["(|a)+", "aa", ["", ""]],
+    ["(a*)+", "aab", ["aa", "aa"]],
+  ] as const)
+    it(`compileGroupFinder captures the empty repetitions of ${pattern} in ${text} as Go does`, () => {
+      const find = compileGroupFinder(pattern);
+      assert.ok(typeof find === "function");
+      assert.deepEqual(find(text), new Map(groups.entries()));
+    });
+
   it("compileGroupFinder captures the same greedy and lazy groups as JavaScript's RegExp", () => {
     const repeated = fc.tuple(
       fc.constantFrom("a", "[ab]", ".", "(a|ab)", "(b)", "(?:ab)"),

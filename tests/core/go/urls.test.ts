@@ -2,7 +2,12 @@ import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { parseHttpUrl, resolveLocation } from "../../../core/go/http-url.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { messageOf } from "../../../core/types/errors.ts";
+import { assert, it } from "../../support/harness.ts";
 import { runBlocks } from "../../support/script.ts";
+
+it("parseHttpUrl finishes on a zone of millions of percent signs before a line break", () => {
+  assert.equal(parseHttpUrl(`http://[::1${"%".repeat(2_000_000)}\n]/`).authority, "[::1]");
+});
 
 runBlocks("urls", () => (lines) => {
   const env: Record<string, string> = {};

@@ -157,6 +157,17 @@ describe("queries", () => {
     assert.equal(passes([{ kind: "tag", tag: "role", expression: "(a+)+$" }], { role: "a".repeat(500) + "!" }), false);
     assert.equal(passes([{ kind: "unknown", encoded: emptyBytes }]), false);
   });
+
+  it("Serf query filters exclude a member if they take too long together", () => {
+    const filter = { kind: "tag", tag: "role", expression: "(.?){990}" } as const;
+    assert.equal(passesFilters({ ...query, filters: [filter] }, "a", {}), true);
+    assert.equal(passesFilters({ ...query, filters: Array(100).fill(filter) }, "a", {}), false);
+  });
+
+  it("Serf query filters take a tag named like a property of every object for missing", () => {
+    assert.equal(passesFilters({ ...query, filters: [{ kind: "tag", tag: "constructor", expression: "^$" }] }, "a", {}), true);
+    assert.equal(passesFilters({ ...query, filters: [{ kind: "tag", tag: "constructor", expression: "a" }] }, "a", {}), false);
+  });
 });
 
 describe("the keys of a pool", () => {

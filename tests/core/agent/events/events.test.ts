@@ -50,6 +50,13 @@ function encodedEvent(change: Partial<UserEvent>): Uint8Array {
 }
 
 describe("an expensive user event filter", () => {
+  it("Events.receive drops an event whose filter is longer than any agent can fire", () => {
+    const { events, lines } = createEvents();
+    events.receive(encodedEvent({ nodeFilter: "()".repeat(257) }), 1);
+    assert.deepEqual(events.list(), []);
+    assert.deepEqual(lines, ["error Failed to parse node filter for event"]);
+  });
+
   it("Events.receive drops an event and logs an error when its filter is too expensive", () => {
     const { events, lines } = createEvents("x".repeat(5_000_000));
     events.receive(encodedEvent({ serviceFilter: "(a|x)*~|[a-z]+[0-9]" }), 1);
@@ -118,6 +125,13 @@ describe("Events.fire", () => {
     ["a tag without a service", { tagFilter: "a" }, "Cannot provide tag filter without service filter"],
     ["a broken filter", { nodeFilter: "(" }, "Invalid node filter: error parsing regexp: missing closing ): `(`"],
   ];
+  it("Events.fire rejects a filter that no event can carry, without compiling it", async () => {
+    const { events } = createEvents();
+    await assert.rejects(events.fire({ ...plain, nodeFilter: "(".repeat(513) }), {
+      message: "Invalid node filter: it has 513 characters, but a whole event may have only 512 bytes",
+    });
+  });
+
   for (const [what, change, message] of refused)
     it(`Events.fire rejects an event with ${what}, using Consul's error message`, async () => {
       const { events, sent } = createEvents();
