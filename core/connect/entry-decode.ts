@@ -22,6 +22,8 @@ const minute = 60_000;
 /** A longer duration is rounded to minutes. Its nanoseconds would change each time it is read. */
 const exactDurationMax = 10 * 24 * 60 * minute;
 const errorsShownMax = 32;
+/** A longer key of a map is cut in errors, because each error below it repeats the key. */
+const shownKeyLengthMax = 256;
 
 /** Does not check the rules of the kind: see entry-rules.ts. Throws `bad-request`. */
 export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
@@ -99,7 +101,7 @@ class Decoder {
     const decoded: Record<string, Json> = {};
     const prefix = path === "" ? "" : `${path}.`;
     for (const [key, item] of this.#members(given, path)) {
-      const name = Object.hasOwn(fields, key) ? key : Object.keys(fields).find((name) => folded(name) === folded(key));
+      const name = fieldNamed(fields, key);
       if (name === undefined) {
         if (this.#isByUser && !isIgnorable(folded(key), item)) this.unknownKeys.push(prefix + key);
         continue;
@@ -116,7 +118,7 @@ class Decoder {
     const decoded: Record<string, Json> = {};
     for (const block of Array.isArray(given) ? given : [given])
       for (const [key, item] of this.#members(block, path))
-        setOwnProperty(decoded, toWellFormed(key), this.value(of, item, `${path}[${key}]`));
+        setOwnProperty(decoded, toWellFormed(key), this.value(of, item, `${path}[${shownKey(key)}]`));
     return decoded;
   }
 
@@ -164,6 +166,16 @@ class Decoder {
     this.errors.push(message);
     return null;
   }
+}
+
+function fieldNamed(fields: StructShape["fields"], key: string): string | undefined {
+  if (Object.hasOwn(fields, key)) return key;
+  const foldedKey = folded(key);
+  return Object.keys(fields).find((name) => folded(name) === foldedKey);
+}
+
+function shownKey(key: string): string {
+  return key.length > shownKeyLengthMax ? `${key.slice(0, shownKeyLengthMax)}…` : key;
 }
 
 function folded(key: string): string {

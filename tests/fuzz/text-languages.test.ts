@@ -11,6 +11,7 @@ import type { PreparedQuery } from "../../core/catalog/model/connect-records.ts"
 import { renderQueryTemplate } from "../../core/catalog/model/prepared-query-template.ts";
 import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
 import { tagsMatcher } from "../../core/catalog/query/select.ts";
+import { decodeEntry } from "../../core/connect/entry-decode.ts";
 import { parseDuration } from "../../core/go/duration.ts";
 import { parseHttpUrl, resolveLocation } from "../../core/go/http-url.ts";
 import { parseLiteralJsonBody } from "../../core/go/json.ts";
@@ -184,6 +185,18 @@ describe("the work for JSON", () => {
       }),
       run: (body) => decodeAs(any, parseLiteralJsonBody(utf8(body)), { unknownFields: "refuse" }),
       workMax: (length) => 1000 + 20 * length,
+    }));
+});
+
+describe("the work for config entries", () => {
+  const unknownFields = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`unknown${at}`, 1]));
+
+  it("decodeEntry does work that is linear in the length of a key, however many errors are below it", () =>
+    assertBoundedWork({
+      inputs: textsOf({ atoms: ["a", "_", "\x7f"], wrappers: [["*", ""]], separators: [""], lengthMax: 64 * KiB }),
+      run: (key) => decodeEntry({ Kind: "service-resolver", Name: "web", Failover: { [key]: unknownFields } }),
+      workMax: (length) => 100_000 + length,
+      numRuns: 30,
     }));
 });
 
