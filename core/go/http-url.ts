@@ -99,7 +99,7 @@ function asciiHost(host: string): string {
   }
 }
 
-const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]+/gu;
+const unsafeInPath = /[^\x21-\x7e]+|["<>\\^`{|}]/gu;
 /** Go sends a query as it is. These characters cannot stand in a request's first line. */
 const unsafeInQuery = /[^\x21-\x7e]+/gu;
 

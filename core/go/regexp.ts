@@ -63,7 +63,7 @@ export function compileGroupFinder(source: string): GroupFinder | { readonly err
 /** The costs of compiling. */
 const stepsPerCharacter = 20;
 const stepsPerInstruction = 50;
-const stepsPerExpandedPart = 2;
+const stepsPerExpandedPart = 10;
 
 function compile(
   source: string,

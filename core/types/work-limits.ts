@@ -87,7 +87,7 @@ export const eventFilterLengthMax = 512;
 /** For all filters of a Serf query, which every member applies at once. */
 export const serfQueryFilterLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce };
 
-// ---- Regular expressions. Compiling one within these limits takes a few milliseconds.
+// ---- Regular expressions. The largest takes some tens of milliseconds to compile.
 
 export const regexpLengthMax = 16 * 1024;
 /** Counted repetitions multiply: `(abcde){1000}` is refused. */

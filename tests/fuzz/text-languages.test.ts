@@ -111,13 +111,13 @@ describe("the work for filters", () => {
       workMax: (length) => 3_000_000 + 100 * length,
     }));
 
-  it("a filter does no more work for 2,000 rows than its budget allows", () =>
+  it("a filter does no more work for 10,000 rows than its budget allows", () =>
     assertBoundedWork({
       inputs,
       examples: [Array(2400).fill("Node.Meta.missing == a").join(" or ")],
       run(filter) {
         const matches = compileFilter(filter, checkServiceNodeFields, filterBudget(false));
-        for (let count = 0; count < 2000; count++) matches?.(row);
+        for (let count = 0; count < 10_000; count++) matches?.(row);
       },
       workMax: () => 40_000_000,
       numRuns: 30,
