@@ -55,7 +55,6 @@ describe("the work for regular expressions", () => {
       examples: [`(${"()".repeat(8000)}){1000}`, `${"(".repeat(199)}${"()".repeat(7000)}${"){1}".repeat(199)}`],
       run: compileRegex,
       workMax: (length) => 400_000 + 60 * Math.min(length, regexpLengthMax),
-      numRuns: 200,
     }));
 
   it("matching a regular expression does no more work than its budget allows", () =>

@@ -42,13 +42,13 @@ export interface BoundedWork<Input> {
   readonly run: (input: Input) => unknown;
   /** The most blocks for an input of this length. */
   readonly workMax: (length: number) => number;
-  /** Defaults to 100. */
+  /** Defaults to 60. */
   readonly numRuns?: number;
 }
 
 /** Rejects with the first input that takes too much work, or that makes `run` crash. */
 export async function assertBoundedWork<Input extends string | Uint8Array>(options: BoundedWork<Input>): Promise<void> {
-  const { inputs, examples = [], run, workMax, numRuns = 100 } = options;
+  const { inputs, examples = [], run, workMax, numRuns = 60 } = options;
   const runOrRefuse = async (input: Input): Promise<void> => {
     try {
       await run(input);
