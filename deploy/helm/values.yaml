@@ -132,6 +132,9 @@ ingress:
   hosts: []
   # Items such as { secretName: consul-ui, hosts: [consul.example.com] }.
   tls: []
+  # Accepts an empty `tls`. Tokens then travel in clear text, unless a load balancer or the
+  # controller itself has the certificate.
+  allowWithoutTLS: false
 
 # Lets only the release's own Pods reach the agents, and these peers. Each list has the form of
 # `from` in a NetworkPolicy, but an empty one admits nobody.

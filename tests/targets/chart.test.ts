@@ -28,7 +28,8 @@ const helm = findHelm();
 const chart = join(root, "deploy/helm");
 const agentOptions = "client.enabled=true,readReplicas=1";
 const allOptions = `${agentOptions},dns.enabled=true,sync.enabled=true,authMethod.enabled=true,authMethod.namespaces={shop},\
-prometheus.enabled=true,ingress.enabled=true,ingress.hosts={ui.example},networkPolicy.enabled=true,\
+prometheus.enabled=true,ingress.enabled=true,ingress.hosts={ui.example},ingress.tls[0].secretName=ui,\
+networkPolicy.enabled=true,\
 networkPolicy.apiFrom[0].ipBlock.cidr=192.0.2.0/24`;
 const withoutServers = "server.enabled=false,client.enabled=true,externalServers.hosts={a.example}";
 const external = `${withoutServers},secrets.gossip=a,secrets.ca=a,secrets.clientToken=a`;
@@ -255,6 +256,12 @@ describe("the rendered Helm chart", { skip: "missing" in helm && helm.missing },
     );
   });
 
+  it("the chart renders an Ingress without TLS if ingress.allowWithoutTLS is set", async () => {
+    const objects = await render("ingress.enabled=true,ingress.hosts={ui.example},ingress.allowWithoutTLS=true");
+    const specs = ofKind(objects, /^Ingress$/).map(({ spec }) => Object.keys(spec));
+    assert.deepEqual(specs, [["rules"]]);
+  });
+
   it("by default the chart exposes nothing outside of Kubernetes, and no Service has plain HTTP", async () => {
     const exposed = async (values: string) =>
       byName(ofKind(await render(values), /^Service$|^Ingress$/).toReversed(), ({ spec }) =>
@@ -450,6 +457,7 @@ ingress.annotations.own=ingress,server.serviceAccountAnnotations.own=account,pro
     ["server.extraVolumeMounts[0].name=a", /Add it to server.extraVolumes/],
     ["service.loadBalancerSourceRanges={192.0.2.0/24}", /needs service.type: LoadBalancer/],
     ["ingress.enabled=true", /needs ingress.hosts/],
+    ["ingress.enabled=true,ingress.hosts={ui.example}", /needs ingress.tls.*set ingress.allowWithoutTLS/],
     ["networkPolicy.enabled=true,service.type=NodePort", /Add them to networkPolicy.apiFrom/],
     ["networkPolicy.enabled=true,dns.enabled=true,networkPolicy.dnsFrom=null", /to networkPolicy.dnsFrom/],
     ["externalServers.hosts={a}", /set server.enabled to false/],

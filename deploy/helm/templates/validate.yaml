@@ -82,6 +82,9 @@
 {{- if and .Values.ingress.enabled (empty .Values.ingress.hosts) }}
   {{- fail "ingress.enabled needs ingress.hosts, the names under which browsers reach the web UI" }}
 {{- end }}
+{{- if and .Values.ingress.enabled (empty .Values.ingress.tls) (not .Values.ingress.allowWithoutTLS) }}
+  {{- fail "ingress.enabled needs ingress.tls, because tokens pass through the Ingress. If TLS ends in front of it, set ingress.allowWithoutTLS" }}
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
   {{- range $value, $isSet := dict "ingress.enabled" .Values.ingress.enabled "prometheus.enabled" .Values.prometheus.enabled "authMethod.enabled" .Values.authMethod.enabled "service.type" (ne .Values.service.type "ClusterIP") }}
     {{- if and $isSet (empty $.Values.networkPolicy.apiFrom) }}
