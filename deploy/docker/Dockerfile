@@ -11,6 +11,7 @@ RUN groupadd --gid 1000 consul && useradd --system --uid 100 --gid consul --home
 RUN install -d -o consul -g consul /consul /consul/data /consul/config
 COPY bin/consul /usr/bin/consul
 COPY docker-entrypoint.sh /usr/local/bin/docker-entrypoint.sh
+COPY share/proconsul/check-requirements.sh /usr/local/bin/check-requirements.sh
 COPY share/doc/proconsul/copyright /usr/share/doc/proconsul/copyright
 VOLUME /consul/data
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8600 8600/udp

@@ -51,6 +51,11 @@ own_data_directory() {
 
 [ $# -gt 0 ] || set -- agent -dev -client 0.0.0.0
 
+# Other programs still start, so that a shell can be used to look into the cause.
+if ! check-requirements.sh consul; then
+  [ "$1" != consul ] && command -v "$1" >/dev/null || exit 1
+fi
+
 # HashiCorp's image adds no folders to `consul agent`. Such a command may choose one of several
 # files in the folder, or have data_dir in a file, and both must keep their meaning.
 adds_folders=true

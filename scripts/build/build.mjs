@@ -2,8 +2,8 @@
 import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { build } from "esbuild";
 import { filesBelow, root } from "../setup/process.mjs";
+import { build, bundledFiles } from "./bundle.mjs";
 import { common, trimBarrels } from "./options.mjs";
 import { builtinsWithoutRequire, markComputedImports } from "./rebundling.mjs";
 
@@ -70,7 +70,6 @@ await build(portableClient);
 const { metafile } = await build({
   ...common,
   ...sourceMaps,
-  metafile: true,
   plugins: [...common.plugins, trimBarrels, builtinsWithoutRequire],
   banner: {},
   // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
@@ -120,6 +119,8 @@ writeFileSync(join(outdir, "consul"), '// @bun\nimport "./consul.cjs";\n');
 // Bun gets these instead of the settings in the current folder. Windows has no /dev/null.
 writeFileSync(join(outdir, ".empty.toml"), "");
 writeFileSync(join(outdir, ".empty.json"), "{}");
+// The licence notices and the SBOM are made from this list.
+writeFileSync(join(outdir, ".bundled"), [...bundledFiles].filter(existsSync).join("\n"));
 const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
 const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), "package.json", "package-lock.json"];
 // Some editors lock a file with a symbolic link that leads nowhere.

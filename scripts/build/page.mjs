@@ -3,8 +3,8 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { gzipSync } from "node:zlib";
-import { build } from "esbuild";
 import { filesBelow, portablePath } from "../setup/process.mjs";
+import { build } from "./bundle.mjs";
 
 export const page = "plugins/ui/page";
 /** The main script, the icons of the tab, workers, and each style sheet named after its folder. */
@@ -47,7 +47,6 @@ async function buildPage() {
     target: "es2023",
     charset: "utf8",
     write: false,
-    metafile: true,
     logLevel: "warning",
   });
   const files = Object.fromEntries(

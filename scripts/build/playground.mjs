@@ -3,21 +3,18 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { extname } from "node:path";
-import { build } from "esbuild";
-import { licences } from "../packaging/licences.mjs";
+import { librariesIn } from "../packaging/inventory.mjs";
+import { formatNotices } from "../packaging/licences.mjs";
+import { build, bundledFiles } from "./bundle.mjs";
 import { page, pageEntries } from "./page.mjs";
 
 const playground = "playground";
 const mediaTypes = { ".css": "text/css", ".svg": "image/svg+xml", ".ts": "text/javascript" };
 const common = { bundle: true, minify: true, format: "esm", target: "es2023", write: false, logLevel: "warning" };
 
-/** The paths of all files that went into the page. */
-const sources = [];
-
 async function bundle(entry, options) {
   if (entry.endsWith(".svg")) return readFileSync(entry, "utf8");
-  const { outputFiles, metafile } = await build({ ...common, entryPoints: [entry], metafile: true, ...options });
-  sources.push(...Object.keys(metafile.inputs));
+  const { outputFiles } = await build({ ...common, entryPoints: [entry], ...options });
   return outputFiles[0].text;
 }
 
@@ -57,8 +54,10 @@ const script = await bundle(`${playground}/playground.tsx`, {
   // The usual build tries `eval` once, which the policy reports.
   alias: { "cbor-x/encode": "cbor-x/index-no-eval" },
 });
-const libraries = licences((path) => sources.some((source) => source.includes(`${path}/`)));
-const texts = json("console-html", consoleHtml) + json("licence-text", `${readFileSync("LICENSE", "utf8")}\n${libraries}`);
+/** The components of others that the page contains. */
+export const libraries = librariesIn(bundledFiles);
+const licenceText = `${readFileSync("LICENSE", "utf8")}\n${formatNotices(libraries)}`;
+const texts = json("console-html", consoleHtml) + json("licence-text", licenceText);
 // The frame inherits the policy. It lets no request leave the page.
 const policy = `default-src 'none'; script-src ${hashOf(script)} ${hashOf(consoleScript)}; style-src 'unsafe-inline' data:; img-src data:; worker-src data:; form-action 'none'`;
 export const html = documentOf({

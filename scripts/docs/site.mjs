@@ -27,7 +27,7 @@ await runScript("site", async () => {
   const source = join(home, "source");
   const vitepress = join(home, "node_modules/vitepress/bin/vitepress.js");
 
-  await withLock("site", () => {
+  await withLock("site", async () => {
     for (const folder of [source, outDir]) rmSync(folder, { recursive: true, force: true });
     for (const [path, content] of files) {
       mkdirSync(dirname(join(source, path)), { recursive: true });
@@ -40,8 +40,15 @@ await runScript("site", async () => {
     cpSync("plugins/ui/page/style/tokens.css", join(source, ".vitepress/theme/tokens.css"));
     cpSync("plugins/ui/page/style/tab.svg", join(source, "public/logo.svg"));
     const { description } = JSON.parse(readFileSync("package.json", "utf8"));
-    writeFileSync(join(source, ".vitepress/site.json"), JSON.stringify({ base, outDir, description, ...navigation(files) }));
+    const bundledList = join(home, "bundled");
+    const settings = { base, outDir, description, bundledList, ...navigation(files) };
+    writeFileSync(join(source, ".vitepress/site.json"), JSON.stringify(settings));
     run(node, [vitepress, "build", source], { cwd: home });
+    // These need packages, which a new clone has only since the playground was built.
+    const { librariesIn } = await import("../packaging/inventory.mjs");
+    const { formatNotices } = await import("../packaging/licences.mjs");
+    const libraries = librariesIn(readFileSync(bundledList, "utf8").split("\n"));
+    writeFileSync(join(outDir, "LICENSES-OF-LIBRARIES.txt"), formatNotices(libraries));
     const dead = deadLinks(outDir, base);
     if (dead.length > 0) throw new Error(`these links are dead:\n${dead.join("\n")}`);
   });

@@ -9,7 +9,6 @@ import { root, run, thisRuntime } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { documentFiles } from "./documents.mjs";
-import { licences } from "./licences.mjs";
 
 const { values: flags, positionals } = parseArgs({ options: { unpacked: { type: "boolean" } }, allowPositionals: true });
 const destination = resolve(positionals[0] ?? ".");
@@ -24,6 +23,9 @@ async function prepare() {
 }
 
 await runScript("package", prepare, flags.unpacked ? thisRuntime : "node");
+// These need packages, which a new clone has only now.
+const { librariesInDist } = await import("./inventory.mjs");
+const { formatNotices } = await import("./licences.mjs");
 mkdirSync(destination, { recursive: true });
 process.chdir(root);
 const out = `.build/package-${process.pid}`;
@@ -92,7 +94,7 @@ try {
   cpSync("dist", join(out, "dist"), { recursive: true, filter: (file) => !basename(file).startsWith(".") });
   const documents = documentFiles();
   for (const file of documents) cpSync(file, join(out, file));
-  writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), licences());
+  writeFileSync(join(out, "LICENSES-OF-LIBRARIES.md"), formatNotices(librariesInDist()));
 
   writeFileSync(join(out, "types/package.json"), '{ "type": "commonjs" }\n');
   writeFileSync(join(out, launcherTypes), "export {};\n");

@@ -8,7 +8,9 @@ import { targets } from "../../adapters/compose/build/targets.mjs";
 import { currentVersion, staleVersions, versionedFiles } from "../gates/version.mjs";
 import { root, run } from "../setup/process.mjs";
 import { runScript, runtimePath } from "../setup/runtimes.mjs";
-import { executableLicences } from "./licences.mjs";
+import { describeBun, librariesIn, librariesInDist } from "./inventory.mjs";
+import { executableCopyright } from "./licences.mjs";
+import { formatSbom } from "./sbom.mjs";
 
 const work = join(root, `.build/release-${process.pid}`);
 const seconds = process.env.SOURCE_DATE_EPOCH ?? Math.floor(Date.now() / 1000);
@@ -28,11 +30,12 @@ function requireGnuTar() {
     throw new Error("a release needs GNU tar, but PATH has another tar; build on Linux, or put GNU tar first in PATH");
 }
 
+const pinnedBun = JSON.parse(readFileSync(join(root, "scripts/toolchain/bun/package.json"), "utf8")).dependencies.bun;
+
 /** The documents name the runtime that the packages contain, and the tests ran on that one. */
 async function requirePinnedBun() {
-  const pinned = JSON.parse(readFileSync("scripts/toolchain/bun/package.json", "utf8")).dependencies.bun;
   const found = run(await runtimePath("bun"), ["--version"]).trim();
-  if (found !== pinned) throw new Error(`a release needs Bun ${pinned}, but PATH has ${found}; remove that one from PATH`);
+  if (found !== pinnedBun) throw new Error(`a release needs Bun ${pinnedBun}, but PATH has ${found}; remove that one from PATH`);
 }
 
 /** Linux with glibc gets the packages for servers. Other systems get the executable alone. */
@@ -43,8 +46,13 @@ async function buildForTarget(target, { folder, name }) {
   if (/^linux-\w+$/.test(target)) return run("scripts/server-package", ["--executable", executable, folder]);
   archive(join(folder, `${name}-${target.replace("x64", "amd64")}.tar.gz`), name, (top) => {
     cpSync(executable, join(top, "bin", basename(executable)));
-    writeFileSync(join(top, "copyright"), `${readFileSync("LICENSE", "utf8")}\n${executableLicences(readFileSync(executable))}`);
+    writeFileSync(join(top, "copyright"), executableCopyright(readFileSync(executable)));
   });
+}
+
+async function buildPlayground({ folder, name }) {
+  const { html } = await import("../build/playground.mjs");
+  writeFileSync(join(folder, `${name}-playground.html`), html);
 }
 
 function buildSite({ folder, name }) {
@@ -54,6 +62,22 @@ function buildSite({ folder, name }) {
 /** A packaged chart is an archive of its folder, so a release needs no Helm. */
 function buildChart({ folder, name }) {
   archive(join(folder, `${name}-chart.tgz`), "proconsul", (top) => cpSync("deploy/helm", top, { recursive: true }));
+}
+
+/** Describes all other files, so it is built after them. */
+async function buildSbom({ folder, name }) {
+  const { libraries: inPlayground } = await import("../build/playground.mjs");
+  const inTheme = librariesIn(readFileSync(".toolchain/vitepress/bundled", "utf8").split("\n"));
+  const inDist = librariesInDist();
+  const inExecutable = [describeBun(pinnedBun), ...inDist];
+  const exceptions = {
+    [`${name}.tgz`]: inDist,
+    [`${name}-chart.tgz`]: [],
+    [`${name}-playground.html`]: inPlayground,
+    [`${name}-site.tar.gz`]: [...inTheme, ...inPlayground],
+  };
+  const contents = readdirSync(folder).map((file) => [file, exceptions[file] ?? inExecutable]);
+  writeFileSync(join(folder, `${name}.cdx.json`), formatSbom({ version: currentVersion(), contents }));
 }
 
 function checksums(folder) {
@@ -84,9 +108,10 @@ await runScript("release", async () => {
   const steps = [
     ["the npm package", () => run("scripts/package", [folder])],
     ["the Helm chart", () => buildChart(release)],
-    ["the playground", () => run(process.execPath, ["scripts/playground.mjs", join(folder, `${release.name}-playground.html`)])],
+    ["the playground", () => buildPlayground(release)],
     ["the site", () => buildSite(release)],
     ...values.target.map((target) => [target, () => buildForTarget(target, release)]),
+    ["the SBOM", () => buildSbom(release)],
   ];
   for (const [title, build] of steps) {
     console.error(`release: building ${title}...`);

@@ -5,6 +5,7 @@
 //   sysusers.conf                     the user of the unit
 //   consul.hcl  consul.env            the first configuration, which upgrades leave alone
 //   completion/                       one file for each shell
+//   check-requirements.sh             refuses a machine on which the executable cannot run
 //   set-up.sh                         the last step of both installations
 //   debian/                           only in the package
 //   install  uninstall                only in the tarball
@@ -22,7 +23,7 @@ import { build } from "esbuild";
 import { debianVersion } from "../gates/version.mjs";
 import { root, run } from "../setup/process.mjs";
 import { documentFiles } from "./documents.mjs";
-import { executableLicences } from "./licences.mjs";
+import { executableCopyright } from "./licences.mjs";
 
 const serverFiles = join(root, "deploy/server");
 const work = join(root, `.build/server-${process.pid}`);
@@ -67,7 +68,7 @@ async function manual() {
 }
 
 /** Writes the files of both packages: the configuration below `top`, the rest below `usr`. */
-function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }) {
+function layOut({ executable, pages, copyright }, { top, usr, prefix, zshFolder }) {
   write(`${top}/etc/consul.d/consul.hcl`, source("consul.hcl"));
   write(`${top}/etc/default/consul`, source("consul.env"), 0o600);
   write(`${usr}/bin/consul`, executable, 0o755);
@@ -77,10 +78,11 @@ function layOut({ executable, pages, licences }, { top, usr, prefix, zshFolder }
   write(`${usr}/share/zsh/${zshFolder}/_consul`, source("completion/zsh"));
   write(`${usr}/share/fish/vendor_completions.d/consul.fish`, source("completion/fish"));
   for (const [name, page] of pages) write(`${usr}/share/man/man1/${name}.1.gz`, gzipSync(page, { level: 9 }));
+  write(`${usr}/share/proconsul/check-requirements.sh`, source("check-requirements.sh"), 0o755);
   for (const name of readdirSync(`${deploy}/monitoring`))
     write(`${usr}/share/proconsul/monitoring/${name}`, source(`${deploy}/monitoring/${name}`));
   for (const file of documentFiles()) write(`${usr}/share/doc/proconsul/${file}`, readFileSync(file));
-  write(`${usr}/share/doc/proconsul/copyright`, `${readFileSync("LICENSE", "utf8")}\n${licences}`);
+  write(`${usr}/share/doc/proconsul/copyright`, copyright);
 }
 
 function debianPackage(content, { folder, revision, uncompressed }) {
@@ -126,7 +128,7 @@ try {
   process.chdir(root);
   process.umask(0o022);
   mkdirSync(options.folder, { recursive: true });
-  const content = { ...program, pages: await manual(), licences: executableLicences(program.executable) };
+  const content = { ...program, pages: await manual(), copyright: executableCopyright(program.executable) };
   // The tarball comes first, so that a system without dpkg still gets it.
   console.log(tarball(content, options));
   console.log(debianPackage(content, options));

@@ -41,7 +41,11 @@ let executable: Promise<string> | undefined;
 async function argumentsOf(options: ContainerOptions): Promise<string[]> {
   const { machine, command, hostname = "container", environment = {}, volumes = [], hosts = {}, privileges = [] } = options;
   executable ??= builtExecutable();
-  const files = { "bin/consul": await executable, "docker-entrypoint.sh": join(root, "deploy/docker/docker-entrypoint.sh") };
+  const files = {
+    "bin/consul": await executable,
+    "docker-entrypoint.sh": join(root, "deploy/docker/docker-entrypoint.sh"),
+    "share/proconsul/check-requirements.sh": join(root, "deploy/server/check-requirements.sh"),
+  };
   const copies = Object.entries(files).map(([name, path]) => {
     const copy = instructions("COPY").find((line) => line.startsWith(`${name} `));
     return `${path}:${copy?.split(" ")[1]}:ro`;

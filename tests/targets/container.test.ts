@@ -7,7 +7,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { type Machine, Network } from "../support/network.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { pluginPackageFiles } from "../support/plugin-package.ts";
-import { missingProgram, temporaryFolder } from "../support/program.ts";
+import { missingProgram, root, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 enterOwnNetwork();
@@ -18,6 +18,7 @@ interface Self {
 }
 
 const needsNetcat = { skip: missingProgram("nc.openbsd", "netcat-openbsd") };
+const needsPython = { skip: missingProgram("python3", "python3") };
 const self = async (container: Container) => (await container.json("/v1/agent/self")) as Self;
 const ownerOf = (...path: string[]): number => statSync(join(...path)).uid;
 
@@ -126,6 +127,21 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
       assert.match(stderr, new RegExp(`^docker-entrypoint.sh: ${name} .*\n$`, "m"));
       assert.equal(code, 1);
     }
+  });
+
+  it("docker-entrypoint.sh refuses an agent under a seccomp filter that denies clone3", needsPython, async () => {
+    const volumes = [`${join(root, "tests/support/deny-clone3.py")}:/deny-clone3.py:ro`];
+    const filtered = (...words: string[]) =>
+      runContainer({ machine, volumes, command: ["python3", "/deny-clone3.py", "docker-entrypoint.sh", ...words] });
+    for (const words of [["agent"], ["consul", "agent"]]) {
+      const { code, stderr } = await filtered(...words);
+      assert.match(stderr, /^Proconsul cannot run here: .*clone3.*ENOSYS\.\n$/ms);
+      assert.equal(code, 1);
+    }
+
+    const shell = await filtered("sh", "-c", "exit 7");
+    assert.match(shell.stderr, /^Proconsul cannot run here/m);
+    assert.equal(shell.code, 7);
   });
 
   it("docker-entrypoint.sh runs consul subcommands even if a system program has the same name", async () => {

@@ -2,7 +2,7 @@
  * The life of a server, as docs/guides/operating.md tells it, with the real dpkg and systemd. Each
  * test goes on where the one before it has ended.
  */
-import { statSync } from "node:fs";
+import { copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { builtExecutable } from "../support/executable.ts";
@@ -11,7 +11,7 @@ import { pluginPackageFiles } from "../support/plugin-package.ts";
 import { missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { bootSystem, missingForSystem, type ThrowawaySystem } from "../support/throwaway-system.ts";
 
-const needed = Object.entries({ dpkg: "dpkg", zsh: "zsh", fish: "fish", mandoc: "mandoc" });
+const needed = Object.entries({ dpkg: "dpkg", zsh: "zsh", fish: "fish", mandoc: "mandoc", python3: "python3" });
 const skip = missingForSystem() || needed.map(([program, from]) => missingProgram(program, from)).find(Boolean) || false;
 const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(0)} MB`;
 
@@ -34,6 +34,7 @@ describe("the server packages", { skip }, () => {
     const [files] = await Promise.all([buildPackages(folder, 1), buildPackages(join(folder, "previous"), 0)]);
     const [tarball, debian] = files.map((file) => megabytes(statSync(file).size));
     console.log(`MEASURED: uncompressed, the Debian package has ${debian}, the tarball ${tarball}`);
+    copyFileSync(join(root, "tests/support/deny-clone3.py"), join(folder, "deny-clone3.py"));
     system = await bootSystem(folder);
   });
   after(() => system?.end());
@@ -48,7 +49,13 @@ describe("the server packages", { skip }, () => {
 
   it("the server tarball lists the licences of the runtime and the libraries", async () => {
     const copyright = await system.type("tar -xOf /mnt/*.tar --wildcards '*/copyright'");
-    assert.match(copyright, /runtime Bun \d[\d.]+, under the licence MIT.*JavaScriptCore.*LGPL.*# hono/s);
+    assert.match(copyright, /^# bun \d[\d.]+\n.*Bun itself is MIT-licensed/ms);
+    assert.match(
+      copyright,
+      /^Source code: .*WebKit, revision [0-9a-f]{40}.*\n\nGNU LIBRARY GENERAL PUBLIC LICENSE\s+Version 2,/m,
+    );
+    assert.match(copyright, /^# tinycc .*\n.*\n\nGNU LESSER GENERAL PUBLIC LICENSE\s+Version 2\.1,/m);
+    assert.match(copyright, /^# boringssl .*^# libicu .*^# hono .*^# @babel\/core [\d.]+, in jiti$/ms);
   });
 
   it("the Debian package installs the alert rules, the dashboard and the unit's documentation", async () => {
@@ -172,6 +179,12 @@ describe("the server packages", { skip }, () => {
     assert.equal(await system.type(left), "/var/lib/consul");
   });
 
+  it("the Debian package fails to configure on a machine where the executable cannot run", async () => {
+    const output = await system.type("! python3 /mnt/deny-clone3.py dpkg -i /mnt/*.deb 2>&1");
+    assert.match(output, /Proconsul cannot run here: a seccomp filter/);
+    await system.type("dpkg --purge proconsul");
+  });
+
   it("the tarball's install script installs and upgrades a server, keeping its configuration and data", async () => {
     await system.type(`cd /tmp; tar -xf /mnt/*.tar; mkdir /etc/consul.d; cp -p server.hcl /etc/consul.d; proconsul-*/install
       echo "# mine" >>/etc/consul.d/consul.hcl; systemctl enable --now consul
@@ -181,6 +194,13 @@ describe("the server packages", { skip }, () => {
 
   it("the tarball's install script keeps the previous executable if writing the new one fails", async () => {
     await assert.rejects(system.type("ulimit -c 0 -f 1000; /tmp/proconsul-*/install"));
+    assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
+  });
+
+  it("the tarball's install script keeps the previous executable if the new one cannot run", async () => {
+    const output = await system.type(`cd "$(mktemp -d)"; tar -xf /mnt/*.tar --strip-components=1
+      sed -i 's/GLIBC_2\\.17/GLIBC_2.99/' bin/consul; ./install 2>&1 && exit 1; rm -r "$PWD"`);
+    assert.match(output, /Proconsul cannot run here: the C library is older/);
     assert.equal(await system.type("/usr/local/bin/consul kv get motto"), "kept");
   });
 

@@ -1,7 +1,20 @@
 // The configuration of VitePress. scripts/docs/site.mjs copies this folder into the site's sources,
 // and adds the two files that are imported here.
+import { writeFileSync } from "node:fs";
 import { anchor } from "./markdown.mjs";
 import site from "./site.json";
+
+/** A Vite plugin that lists the files in the site's scripts, for the licence notices. */
+const listBundledFiles = {
+  name: "bundled-files",
+  apply: (_, { isSsrBuild }) => !isSsrBuild,
+  generateBundle(_, outputs) {
+    const modules = Object.values(outputs).flatMap((output) => Object.entries(output.modules ?? {}));
+    // The ID of a generated module begins with a zero byte. That of a file's part has a query.
+    const ids = modules.filter(([id, { renderedLength }]) => renderedLength > 0 && !id.startsWith("\0")).map(([id]) => id);
+    writeFileSync(site.bundledList, ids.map((id) => id.split("?")[0]).join("\n"));
+  },
+};
 
 export default {
   title: "Proconsul",
@@ -13,6 +26,7 @@ export default {
   metaChunk: true,
   // dead-links.mjs checks all links. VitePress would also refuse those to a local agent.
   ignoreDeadLinks: true,
+  vite: { plugins: [listBundledFiles] },
   markdown: {
     // The comments of the default themes have too little contrast.
     theme: { light: "github-light-high-contrast", dark: "github-dark-default" },

@@ -1,0 +1,14 @@
+// Runs esbuild, and records what went into its outputs, for the licence notices and the SBOM.
+import { build as runEsbuild } from "esbuild";
+
+/** The paths of the files that have code in any bundle of this process. */
+export const bundledFiles = new Set();
+
+/** Like esbuild's `build`. The result always has a `metafile`. */
+export async function build(options) {
+  const result = await runEsbuild({ ...options, metafile: true });
+  for (const { inputs } of Object.values(result.metafile.outputs)) {
+    for (const [file, { bytesInOutput }] of Object.entries(inputs)) if (bytesInOutput > 0) bundledFiles.add(file);
+  }
+  return result;
+}
