@@ -50,6 +50,11 @@ export class ConnectionAdmission {
     return false;
   }
 
+  /** Takes the slot of a connection that has just been closed. `leave` must follow. */
+  takeOver(client: string): void {
+    this.#semaphore?.takeOver(client);
+  }
+
   leave(client: string): void {
     this.#semaphore?.leave(client);
   }

@@ -209,7 +209,7 @@ class Connections implements SharedServerContext {
       return;
     }
     socket.once("close", () => account.close());
-    const client = this.#resources.clients.admit({ address: from, account }, limits.connectionsPerClientMax());
+    const client = this.#resources.clients.admit(from, account, limits.connectionsPerClientMax());
     if (tls !== undefined)
       void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
     else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());

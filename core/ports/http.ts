@@ -87,6 +87,8 @@ export interface DirectRequest {
    * Left out where clients have no budget.
    */
   reserve?(length: number): boolean;
+  /** @unstable The account of the connection. Left out where clients have no budget. */
+  readonly account?: { readonly isVerified: boolean; verify(): void };
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
 }

@@ -1,20 +1,25 @@
 /**
  * One limit for the memory that peers make a process hold, at all its listeners.
  *
- *   budget ──► port, and its verified peers apart ──► IP address ──► connection
+ *   budget ─┬─► verified peers ───► port ───────────────► IP address ──► connection
+ *           └─► unverified peers ─► port ──► networks ──► IP address ──► connection
  *
- * While there is room, any port may use it. When there is none, the port that holds the most gives
- * way, and within it the address that holds the most: its largest connection is closed. So a peer
- * that holds little is served, however many others came first (Suter et al., "Buffer Management
- * Schemes for Supporting TCP in Gigabit Routers with Per-Flow Queueing").
+ * While there is room, any peer may use it. When there is none, the part that holds the most gives
+ * way at each level, and its largest connection is closed. So a peer that holds little is served,
+ * however many others came first (Suter et al., "Buffer Management Schemes for Supporting TCP in
+ * Gigabit Routers with Per-Flow Queueing").
+ *
+ * A peer is verified once it has shown a certificate, the gossip key or a valid token. Addresses
+ * prove nothing, because one attacker can have a whole network of them.
  */
 import type { Bytes } from "./bytes.ts";
+import { networksOf } from "./client-network.ts";
 
 const [shareOfHeap, shareOfTotal] = [1 / 3, 1 / 4];
 /** One address leaves room, so that others can come and go without closing its connections. */
 const addressShare = 3 / 4;
 const addressBytesMax = 256 * 1024 * 1024;
-/** Verified peers give way only if they hold so many times as much as the peers of another port. */
+/** Verified peers give way only if they hold so many times as much as all the others. */
 const verifiedWeight = 4;
 /**
  * If memory is refused before it is allocated, only the last input becomes garbage. Counting all of
@@ -41,8 +46,9 @@ export interface ConnectionAccount {
   /** Like `take`, but counts `bytes` once for all who hold them. `release` must follow. */
   hold(bytes: Bytes): boolean;
   release(bytes: Bytes): void;
-  /** Says that the peer has passed the port's authentication. */
+  /** Says that the peer has shown a valid credential. That lasts until the connection ends. */
   verify(): void;
+  readonly isVerified: boolean;
   /**
    * Calls `listener` in a microtask after the connection has ended. Its memory then counts as free,
    * so all work that holds some of it must end, even if it is not reading.
@@ -58,6 +64,7 @@ export const unlimitedAccount: ConnectionAccount = {
   hold: () => true,
   release() {},
   verify() {},
+  isVerified: true,
   onClose() {},
 };
 
@@ -107,13 +114,21 @@ export class Account implements ConnectionAccount {
   /** Undefined once it is closed. */
   #usage: Usage | undefined;
   #closeListeners: (() => void)[] | undefined;
+  #isVerified = false;
 
   constructor(root: Usage, bytesMax: number, onDemand: DemandListener, owner: AccountOwner) {
     this.#onDemand = onDemand;
     this.#root = root;
     this.#bytesMax = bytesMax;
     this.#owner = owner;
-    this.#usage = root.child(owner.port).child(owner.host).child(this);
+
+    let parent = root.child("unverified").child(owner.port);
+    for (const network of networksOf(owner.host)) parent = parent.child(network);
+    this.#usage = parent.child(owner.host).child(this);
+  }
+
+  get isVerified(): boolean {
+    return this.#isVerified;
   }
 
   take(length: number, isAllocated = false): boolean {
@@ -143,9 +158,25 @@ export class Account implements ConnectionAccount {
   }
 
   verify(): void {
+    this.#isVerified = true;
     const { port, host } = this.#owner;
     this.#usage?.detach();
-    this.#usage?.attach(this.#root.child(`${port} verified`, verifiedWeight).child(host));
+    this.#usage?.attach(this.#root.child("verified", verifiedWeight).child(port).child(host));
+  }
+
+  /**
+   * Closes a connection of another peer at the same port that holds at least twice as much. A new
+   * connection, which is still unverified, gets a file descriptor in this way without closing a
+   * verified one. False if there is no such peer.
+   */
+  evictLargerPeer(): boolean {
+    for (const share of this.#shares().peers) {
+      const larger = share.largerSibling(share.bytes);
+      if (larger === undefined) continue;
+      Account.#evictFrom(larger);
+      return true;
+    }
+    return false;
   }
 
   onClose(listener: () => void): void {
@@ -173,12 +204,36 @@ export class Account implements ConnectionAccount {
     const address = this.#usage?.parent;
     if (address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax)) return false;
     while (this.#root.bytes + length > this.#bytesMax) {
-      // Addresses of about the same size would close each other's connections without end.
-      const larger = address.parent?.largerSibling(length) ?? address.largerSibling(address.bytes + length);
+      const larger = this.#findLargerShare(length);
       if (larger === undefined) return false;
       Account.#evictFrom(larger);
     }
     return this.#usage !== undefined;
+  }
+
+  /** Finds the share that must give way so that this connection can take `length`. */
+  #findLargerShare(length: number): Usage | undefined {
+    const { ports, peers } = this.#shares();
+    for (const share of ports) {
+      const larger = share.largerSibling(length);
+      if (larger !== undefined) return larger;
+    }
+    for (const share of peers) {
+      // Peers of about the same size would close each other's connections without end.
+      const larger = share.largerSibling(share.bytes + length);
+      if (larger !== undefined) return larger;
+    }
+    return undefined;
+  }
+
+  /**
+   * The shares that contain this connection, from the widest on. `ports` has all verified or
+   * unverified peers, and those at its port. `peers` has its networks and its address.
+   */
+  #shares(): { readonly ports: readonly Usage[]; readonly peers: readonly Usage[] } {
+    const shares: Usage[] = [];
+    for (let share = this.#usage?.parent; share?.parent !== undefined; share = share.parent) shares.unshift(share);
+    return { ports: shares.slice(0, 2), peers: shares.slice(2) };
   }
 
   static #evictFrom(usage: Usage): void {
@@ -188,7 +243,7 @@ export class Account implements ConnectionAccount {
   }
 }
 
-/** The bytes of a connection, an address, a port or all. It exists while it has a connection. */
+/** The bytes of a connection, or of a share above it. It exists while it has a connection. */
 class Usage {
   readonly key: unknown;
   parent: Usage | undefined;

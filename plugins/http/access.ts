@@ -9,7 +9,9 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import { permissionForLocalCheck } from "../../core/api/local-access.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { inNetworks, parseUnmappedIp } from "../../core/go/ip.ts";
-import { readToken } from "./query.ts";
+import type { DirectRequest } from "../../core/ports/http.ts";
+import { headerToken, readToken } from "./query.ts";
+import { parseQueryString } from "./query-string.ts";
 import type { HttpRequest, Route, RoutePermissions } from "./route.ts";
 
 export const agentRead: Permission = { resource: "agent", action: "read" };
@@ -23,6 +25,31 @@ export function withDefaultPermissions(needs: RoutePermissions, routes: readonly
 /** Rejects with `permission-denied` if the token is unknown or cannot be checked. */
 export function callerOf(agent: AgentApi, request: HttpRequest): Promise<Caller> {
   return agent.acl.resolve(readToken(request), request.cancel);
+}
+
+/**
+ * Marks the connection of a request with a valid token, so that others are closed first when memory
+ * is short. The agent's default token does not count, because every caller has it.
+ */
+export function verifyConnection(agent: AgentApi, request: DirectRequest): void {
+  const { account } = request;
+  if (account === undefined || account.isVerified || !agent.config.acl.isEnabled) return;
+
+  const secret = tokenInTarget(request.target) || headerToken(request);
+  if (secret === undefined) return;
+
+  const verifyUnlessAnonymous = (caller: Caller): void => {
+    if (caller.accessor !== anonymousToken.accessor) account.verify();
+  };
+  const known = agent.acl.resolveNow(secret);
+  if (known !== undefined) verifyUnlessAnonymous(known);
+  // The route reports an invalid token.
+  else agent.acl.resolve(secret, request.cancel).then(verifyUnlessAnonymous, () => {});
+}
+
+function tokenInTarget(target: string): string | undefined {
+  if (!target.includes("token=")) return undefined;
+  return parseQueryString(target.slice(target.indexOf("?") + 1))?.get("token");
 }
 
 /** The header that tells a caller with a token that rows were left out. */

@@ -23,6 +23,7 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { verifyConnection } from "./access.ts";
 import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
@@ -113,7 +114,10 @@ class HttpService implements Lifecycle {
       socketAccess: agent.config.unixSockets,
       fetch: (request, from) => app.fetch(request as Request, from, handle),
       // `direct` sees every request from a socket first, and none from inside the process.
-      direct: (request) => checkRequestOrigin(agent.config, request, scheme) ?? handle(request),
+      direct(request) {
+        verifyConnection(agent, request);
+        return checkRequestOrigin(agent.config, request, scheme) ?? handle(request);
+      },
       limits: { headerBytesMax, connectionsPerClientMax: () => clientConnectionLimit(agent.config.limits.httpMaxConnsPerClient) },
     });
     this.#listeners.push(listener);

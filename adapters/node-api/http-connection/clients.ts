@@ -1,5 +1,5 @@
 import type { Address } from "../../../core/ports/net.ts";
-import type { ConnectionAccount } from "../../../core/types/connection-budget.ts";
+import type { Account, ConnectionAccount } from "../../../core/types/connection-budget.ts";
 import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
@@ -18,7 +18,7 @@ export interface AdmittedClient extends Client {
 }
 
 /** The slots that connections at all ports share. */
-interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
+interface SharedSlots extends Pick<FairSemaphore, "take" | "takeOver" | "leave"> {
   readonly slotsMax: number;
 }
 
@@ -37,14 +37,21 @@ export class PerIpLimiter {
 
   /**
    * Returns undefined if the client already has `connectionsMax` connections, or if too few file
-   * descriptors are left for another one. Clients of a Unix socket have no address. They count as
+   * descriptors are left and no larger peer without a credential can give one up. Clients of a Unix socket have no address. They count as
    * one, to which `connectionsMax` does not apply.
    */
-  admit({ address, account }: Client, connectionsMax: number): AdmittedClient | undefined {
+  admit(address: Address, account: Account, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
     const count = this.#counts.get(host) ?? 0;
+    if (host !== "" && count >= connectionsMax) return undefined;
+
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
-    if (isFull || (host !== "" && count >= connectionsMax) || !this.#admission.take(host)) return undefined;
+    const hasSlot = !isFull && this.#admission.take(host);
+    if (!hasSlot) {
+      if (!account.evictLargerPeer()) return undefined;
+      this.#admission.takeOver(host);
+    }
+
     this.#connections++;
     this.#counts.set(host, count + 1);
     return { address, account, left: () => this.#left(host) };

@@ -1,5 +1,6 @@
 import { type Clock, runSoon } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
+import { isUnusualLoopback, loopbackNetwork } from "../../../core/types/client-network.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The time that handlers get in one iteration of the event loop, before further requests wait. */
@@ -39,9 +40,10 @@ export class RequestQueue {
     return this.#length > 0 || this.#isBusy();
   }
 
-  /** Resolves in a turn of `host`. Rejects with the reason of `cancel`. */
-  wait(host: string, cancel: Cancel): Promise<void> {
+  /** Resolves in a turn of `address`. Rejects with the reason of `cancel`. */
+  wait(address: string, cancel: Cancel): Promise<void> {
     if (cancel.aborted) return Promise.reject(cancel.reason);
+    const host = isUnusualLoopback(address) ? loopbackNetwork : address;
     return new Promise((resolve, reject) => {
       const client = this.#clients.get(host) ?? { requests: new Set(), debt: 0 };
       const leave = (): void => {

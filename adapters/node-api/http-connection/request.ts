@@ -24,7 +24,7 @@ export class IncomingRequest implements DirectRequest {
   readonly lines: string;
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
-  readonly #account: Client["account"];
+  readonly account: Client["account"];
   #reservedBytes = 0;
   #gone = false;
   #cancel: CancelSource | undefined;
@@ -33,7 +33,7 @@ export class IncomingRequest implements DirectRequest {
     this.method = head.method;
     this.target = head.target;
     this.from = address;
-    this.#account = account;
+    this.account = account;
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
@@ -71,14 +71,14 @@ export class IncomingRequest implements DirectRequest {
   }
 
   reserve(length: number): boolean {
-    if (!this.#account.take(length)) return false;
+    if (!this.account.take(length)) return false;
     this.#reservedBytes += length;
     return true;
   }
 
   /** Gives back what the request holds. Called when the handler has ended, whatever the outcome. */
   release(): void {
-    if (this.#reservedBytes > 0) this.#account.give(this.#reservedBytes);
+    if (this.#reservedBytes > 0) this.account.give(this.#reservedBytes);
     this.#reservedBytes = 0;
     if (!(this.#body instanceof Uint8Array)) this.#body.drop();
     this.#body = emptyBytes;

@@ -71,6 +71,46 @@ describe("the budget of connections", () => {
     assert.equal(evicted.includes("rpc a 70"), false);
   });
 
+  it("verified peers keep four fifths of the connection budget against floods at several ports", () => {
+    const { open, tryOpen, evicted } = budgetOf(100);
+    for (let count = 0; count < 7; count++) open("http", "a", 10).verify();
+    for (const port of ["http", "gossip", "rpc", "dns"]) for (let host = 0; host < 100; host++) tryOpen(port, `h${host}`, 1);
+    assert.equal(evicted.includes("http a 10"), false);
+  });
+
+  const networks: Readonly<Record<string, readonly [victim: string, attacker: (index: number) => string]>> = {
+    "loopback addresses": ["127.0.0.1", (index) => `127.9.0.${index}`],
+    "loopback addresses at a listener for both families": ["::ffff:127.0.0.1", (index) => `::ffff:127.9.0.${index}`],
+    "addresses of one /64": ["2001:db8:0:1::1", (index) => `2001:db8::${index}`],
+    "networks of one /48": ["2001:db9::1", (index) => `2001:db8:0:${index}::1`],
+  };
+  for (const [name, [victim, attacker]] of Object.entries(networks))
+    it(`many ${name} together get one share of the connection budget`, () => {
+      const { open, tryOpen, evicted } = budgetOf(100);
+      open("http", victim, 40);
+      for (let index = 1; index < 200; index++) tryOpen("http", attacker(index), 1);
+      assert.equal(evicted.includes(`http ${victim} 40`), false);
+    });
+
+  it("the addresses of one network can use the whole connection budget, and still share it fairly", () => {
+    const { open, evicted } = budgetOf(100);
+    open("rpc", "2001:db8::1", 70);
+    open("rpc", "2001:db8::2", 30);
+    open("rpc", "2001:db8::3", 10);
+    assert.deepEqual(evicted, ["rpc 2001:db8::1 70"]);
+  });
+
+  it("a new connection can take the place of a much larger unverified peer's, but of no other", () => {
+    const { open, evicted } = budgetOf(1000);
+    open("http", "verified", 100).verify();
+    open("rpc", "other port", 100);
+    open("http", "similar", 19);
+    const newcomer = open("http", "new", 10);
+    assert.equal(newcomer.evictLargerPeer(), false);
+    open("http", "large", 20);
+    assert.deepEqual([newcomer.evictLargerPeer(), evicted], [true, ["http large 20"]]);
+  });
+
   it("a charge beyond the connection budget closes the largest connection, even the charged one", () => {
     const { open, evicted, budget } = budgetOf(100);
     const [first] = [open("http", "a", 10), open("http", "b", 20)];

@@ -1,0 +1,91 @@
+/** A local user without a token floods the HTTP API from many loopback addresses. */
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { connect, type Socket } from "node:net";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulPath, RunningAgent, type StartOptions, temporaryFolder } from "../support/program.ts";
+import { withWaitLimit } from "../support/wait-limit.ts";
+
+const token = "11111111-2222-3333-4444-555555555555";
+const aclFlag = `-hcl=acl { enabled = true, tokens { initial_management = "${token}", default = "${token}" } }`;
+
+async function start(test: TestContext, options: StartOptions): Promise<RunningAgent> {
+  const agent = await RunningAgent.start(options);
+  test.after(() => agent.stop());
+  return agent;
+}
+
+/** Sends a blocking query for the key "k". `parameters` and `header` may carry a token. */
+async function watchKey(test: TestContext, agent: RunningAgent, from: string, parameters: string, header: string) {
+  const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: from });
+  test.after(() => socket.destroy());
+  const response = responseOf(socket);
+  await once(socket, "connect");
+  socket.write(`GET /v1/kv/k?raw&index=1&wait=9m${parameters} HTTP/1.1\r\nHost: localhost\r\n${header}\r\n\r\n`);
+  return { response };
+}
+
+/** Resolves with the status line, or with "closed". */
+function responseOf(socket: Socket): Promise<string> {
+  return new Promise((resolve) => {
+    socket.once("data", (data) => resolve(String(data).split("\r\n")[0] as string));
+    socket.on("error", () => {}).once("close", () => resolve("closed"));
+  });
+}
+
+const attacker = (index: number) => `127.9.${Math.floor(index / 250)}.${(index % 250) + 1}`;
+
+describe("a flood from many addresses", { skip: process.platform !== "linux" && "only Linux has all of 127.0.0.0/8" }, () => {
+  const tokenForms = {
+    "X-Consul-Token": ["", `X-Consul-Token: ${token}`],
+    Authorization: ["", `Authorization: Bearer ${token}`],
+    "?token": [`&token=${token}`, "Accept: */*"],
+  } as const;
+
+  for (const role of ["server", "client agent"])
+    it(`a flood from their own network closes no blocking query with a token at a ${role}`, async (test) => {
+      const env = { CONSUL_MEMORY_MIB: "512" };
+      const server = await start(test, { args: ["-dev", aclFlag], env });
+      const clientArgs = ["-node=client", "-bind=127.0.0.1", `-join=127.0.0.1:${server.ports.serfLan}`, aclFlag];
+      const agent =
+        role === "server"
+          ? server
+          : await start(test, { args: [...clientArgs, `-data-dir=${temporaryFolder()}`], env, ready: /Synced node info/ });
+
+      // Each of these addresses holds more than any of the attacker's.
+      const watches = [];
+      for (const [index, [parameters, header]] of Object.values(tokenForms).entries())
+        for (let count = 0; count < 50; count++)
+          watches.push(await watchKey(test, agent, `127.8.0.${index + 1}`, parameters, header));
+
+      // Neither the default token nor the anonymous one counts as a credential.
+      const flood = [];
+      for (let index = 0; index < 1200; index++) {
+        const parameters = ["", "&token=anonymous"][index % 2] as string;
+        flood.push(await watchKey(test, agent, attacker(index), parameters, `X-Padding: ${"a".repeat(25_000)}`));
+      }
+      await withWaitLimit(Promise.race(flood.map(({ response }) => response)), () => "the flood did not fill the budget");
+      await agent.said(/too little memory is left/);
+
+      assert.equal((await server.request("PUT", "/v1/kv/k", "v")).status, 200);
+      const responses = await Promise.all(watches.map(({ response }) => response));
+      assert.deepEqual(new Set(responses), new Set(["HTTP/1.1 200 OK"]));
+    });
+
+  it("a client can connect while a flood from many addresses holds all file descriptors", async (test) => {
+    const command = join(temporaryFolder(), "consul");
+    writeFileSync(command, `#!/bin/sh\nulimit -n 300 && exec "${consulPath}" "$@"`, { mode: 0o755 });
+    const agent = await start(test, { command });
+
+    const flood = [];
+    for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
+
+    assert.match(await Promise.race(flood.map(({ response }) => response)), /429|closed/);
+
+    const { response } = await watchKey(test, agent, "127.0.0.1", "", "Accept: */*");
+    assert.equal((await agent.request("PUT", "/v1/kv/k", "v")).status, 200);
+    assert.equal(await response, "HTTP/1.1 200 OK");
+  });
+});
