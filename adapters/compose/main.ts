@@ -6,10 +6,12 @@ import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { setProcessIdentity } from "../node-api/program.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
+import { requireValidEncoding } from "../node-api/start-encoding.ts";
 import type { RunConsulOptions } from "./program.ts";
 
 /** Runs the command with which the runtime's host was started, then exits. */
 export async function runProgram(runtime: FullRuntime, options: RunConsulOptions | undefined): Promise<void> {
+  requireValidEncoding(runtime.host.argv);
   setProcessIdentity("consul", runtime.host.argv);
   const code = await runCommand(runtime, options);
   await runtime.host.outputWritten();

@@ -3,6 +3,7 @@
  * been started. A line "#!" cannot pass flags on every system, so a command that needs flags of
  * Node starts Node again.
  */
+import { requireValidEncoding } from "../../node-api/start-encoding.ts";
 import { isLongRunning } from "./long-running.ts";
 import { exitWithParent, replaceProcess } from "./replace-process.mjs";
 
@@ -14,9 +15,15 @@ const load = (file: string) => import(file);
 const namesDescriptor = args.some((word) => /\/(?:dev|proc\/self)\/fd\//.test(word));
 
 exitWithParent();
+// scripts/consul has set this variable only for Deno's own start.
+if (process.env["DENO_NO_UPDATE_CHECK"] === "set by scripts/consul") delete process.env["DENO_NO_UPDATE_CHECK"];
+
 // Flags are either those of the second start, or the user's own choice, such as --inspect.
-if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args) && !namesDescriptor)
+if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args) && !namesDescriptor) {
+  requireValidEncoding(args);
   void load("./node-flags.mjs").then(({ nodeFlags }) =>
     replaceProcess([process.execPath, ...nodeFlags(args), __filename, ...args]),
   );
-else void load(`./consul-${runtime}.mjs`);
+} else {
+  void load(`./consul-${runtime}.mjs`);
+}
