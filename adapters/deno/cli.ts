@@ -1,7 +1,7 @@
 /** `proconsul/cli` on Deno. */
 import { runProgram } from "../compose/main.ts";
 import type { RunConsulOptions } from "../compose/program.ts";
-import { requestPermission } from "../node-api/permissions.ts";
+import { readOptionalText, requestPermission } from "../node-api/permissions.ts";
 import { closeDebuggerAtSignal } from "./debugger.ts";
 import { createRuntime } from "./runtime.ts";
 
@@ -15,6 +15,14 @@ export async function runConsul(options?: RunConsulOptions): Promise<void> {
     console.error("consul: Requires env access to read CONSUL_HTTP_ADDR and other settings, run again with the --allow-env flag");
     process.exit(1);
   }
+  keepIgnoringHangups();
   if (process.platform !== "win32") closeDebuggerAtSignal();
   await runProgram(createRuntime({ gated: true }), options);
+}
+
+/** With the first listener of any signal, Deno would undo `nohup`. Only Linux tells about that. */
+function keepIgnoringHangups(): void {
+  // SIGHUP is the lowest bit of this hexadecimal mask.
+  const isIgnored = /^SigIgn:.*[13579bdf]$/m.test(readOptionalText("/proc/self/status") ?? "");
+  if (isIgnored) process.on("SIGHUP", () => {});
 }

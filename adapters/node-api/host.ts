@@ -13,6 +13,7 @@ import { createInterfaceLister } from "./interfaces.ts";
 import { type OutputDescriptor, type OutputSinkOptions, openOutputSink } from "./output-sink.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
+import { keepTerminalMode } from "./terminal.mjs";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
@@ -85,6 +86,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
       if (stuck && options.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
+      keepTerminalMode();
       return process.exit(code === 0 && outputError !== undefined ? codeOfLostOutput(clock, outputError) : code);
     },
     endBy,

@@ -1,8 +1,20 @@
-import { it } from "../support/harness.ts";
+import { assert, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
 import { missingTerminal, openTerminal } from "../support/terminal.ts";
 
-it("the commands in docs/tutorial.md print the documented output", { skip: missingTerminal() }, async (test) => {
+const skip = missingTerminal();
+
+it("the commands in docs/tutorial.md print the documented output", { skip }, async (test) => {
   const terminal = await openTerminal(test);
   for (const listing of listingsOf("docs/tutorial.md")) await terminal.follow(listing);
+});
+
+it("the commands in docs/tutorial.md work in a pseudo-terminal, and leave its mode as it was", { skip }, async (test) => {
+  const terminal = await openTerminal(test, { isPseudoTerminal: true });
+  const mode = await terminal.type("stty -g");
+  assert.equal(mode.code, 0);
+  for (const listing of listingsOf("docs/tutorial.md")) {
+    await terminal.follow(listing);
+    assert.deepEqual(await terminal.type("stty -g"), mode, listing.code);
+  }
 });

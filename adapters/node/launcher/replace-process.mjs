@@ -1,4 +1,6 @@
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
+import { keepTerminalMode } from "../../node-api/terminal.mjs";
+
 const isWindows = process.platform === "win32";
 const signals = ["SIGINT", "SIGHUP", ...(isWindows ? ["SIGBREAK"] : ["SIGTERM", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGWINCH"])];
 // An agent ignores these, so they must not end its parent either.
@@ -21,6 +23,7 @@ export async function replaceProcess([program, ...args]) {
   if (hasManager) process.on("message", (message) => child.send(message, () => {}));
   child.on("exit", (code, signal) => {
     if (signal !== null) process.removeAllListeners(signal).kill(process.pid, signal);
+    keepTerminalMode();
     process.exit(code ?? 1);
   });
   return new Promise((_, reject) => child.on("error", reject));
