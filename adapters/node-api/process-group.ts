@@ -10,9 +10,11 @@ import type { ProcessExit, ProcessGroupCommand, RunningProcessGroup } from "../.
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, processStartError } from "./go-errors.ts";
-import { invocationOf } from "./invocation.ts";
+import { type Invocation, invocationOf } from "./invocation.ts";
+import { ifReadable } from "./permissions.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 const shell = "/bin/sh";
 /** No event reports the end of a process that is not our child. */
@@ -22,7 +24,8 @@ const reapingMax: Millis = 1_000;
 
 /**
  * Becomes the command when descriptor 3 says that the watchdog runs, so that the command is never
- * unwatched. Reports there if the command cannot be started.
+ * unwatched. Reports there if the command cannot be started. Deno announces that descriptor in a
+ * variable, which the command must not get.
  */
 const starterScript = `
 (read -r go) <&3 || exit 1
@@ -31,6 +34,7 @@ case $1 in
   */*) [ -e "$1" ] || refuse ENOENT; [ -f "$1" ] && [ -x "$1" ] || refuse EACCES ;;
   *) command -v -- "$1" >/dev/null || refuse ENOENT ;;
 esac
+unset DENO_EXTRA_STDIO_FDS
 exec "$@" 3>&-`;
 
 /**
@@ -58,20 +62,22 @@ export function startGroup(clock: Clock, { stdin, grace, ...command }: ProcessGr
   let child: ChildProcess | undefined;
   let watchdog: ChildProcess | undefined;
   let killedAt = Infinity;
-  let isEmpty = false;
+  /** Whether the group is empty or released. */
+  let isOver = false;
   let hasLostWatchdog = false;
   const signal: RunningProcessGroup["signal"] = (name) => {
     if (name === "SIGKILL") killedAt = Math.min(killedAt, clock.monotonic());
-    if (!isEmpty) signalGroup(child, name);
+    if (!isOver) signalGroup(child, name);
   };
   const onWatchdogLost = (): void => {
-    hasLostWatchdog ||= !isEmpty;
+    hasLostWatchdog ||= !isOver;
     signal("SIGKILL");
   };
   const ended = new Promise<ProcessExit>((resolve, reject) => {
     const { argv, env } = invocationOf(command.argv, command.env);
     const { spawn } = childProcess();
-    child = spawn(shell, ["-c", starterScript, "sh", ...argv], {
+    const [starterShell, ...starterFlags] = starterShellFor(env);
+    child = spawn(starterShell, [...starterFlags, "-c", starterScript, "sh", ...argv], {
       env,
       detached: true,
       stdio: [stdin === "inherit" ? "inherit" : "ignore", "inherit", "inherit", "pipe"],
@@ -91,20 +97,33 @@ export function startGroup(clock: Clock, { stdin, grace, ...command }: ProcessGr
     signal("SIGKILL");
     return { kind: "failed", error: processStartError(shell, error) };
   });
+  const release = (): void => {
+    if (!isOver) signalGroup(watchdog, "SIGKILL");
+    isOver = true;
+  };
   const emptied = ended.then(async () => {
-    // Processes of another user cannot be killed, so they are waited for like the command itself.
-    for (let found = signalGroup(child, 0); found !== "empty"; found = signalGroup(child, 0)) {
-      if (found === "sent" && clock.monotonic() - killedAt > reapingMax) break;
-      await pause(clock, pollInterval);
+    while (!isOver) {
+      const found = signalGroup(child, 0);
+      // Processes of another user cannot be killed, so they are waited for like the command itself.
+      const isUnreaped = found === "sent" && clock.monotonic() - killedAt > reapingMax;
+      if (found === "empty" || isUnreaped) release();
+      else await pause(clock, pollInterval);
     }
-    isEmpty = true;
-    signalGroup(watchdog, "SIGKILL");
   });
   const allow = (time: Millis): void => {
     if (time <= 0) signal("SIGKILL");
-    else if (!isEmpty) watchdog?.stdin?.write(`${seconds(time)}\n`);
+    else if (!isOver) watchdog?.stdin?.write(`${seconds(time)}\n`);
   };
-  return { pid: child?.pid, signal, allow, ended, emptied, hasLostWatchdog: () => hasLostWatchdog };
+  return { pid: child?.pid, signal, allow, release, ended, emptied, hasLostWatchdog: () => hasLostWatchdog };
+}
+
+/**
+ * Debian's sh drops variables with names such as `a.b`, and bash's exported functions. bash passes
+ * them on, and with -p it runs no code that the environment names.
+ */
+function starterShellFor(env: Invocation["env"]): readonly [string, ...string[]] {
+  const hasUnusualName = Object.keys(env).some((name) => !/^[a-z_]\w*$/i.test(name));
+  return hasUnusualName && ifReadable("/bin/bash", fs().existsSync) ? ["/bin/bash", "-p"] : [shell];
 }
 
 async function endOf(child: ChildProcess, starter: Duplex, file: string): Promise<ProcessExit> {

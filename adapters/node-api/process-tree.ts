@@ -1,8 +1,9 @@
 /** Starts a program so that it can be ended together with all that it starts. */
 import type { ChildProcess, IOType } from "node:child_process";
-import type { RunningCommand } from "../../core/ports/process-runner.ts";
+import type { ProcessExit, RunningCommand } from "../../core/ports/process-runner.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { openLibrary } from "./c-library.ts";
+import { processStartError } from "./go-errors.ts";
 import type { Invocation } from "./invocation.ts";
 import { isGranted } from "./permissions.ts";
 import { signalGroup } from "./process-group.ts";
@@ -12,17 +13,24 @@ const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:chil
 
 export interface ProcessTree {
   readonly child: ChildProcess;
-  /** Does nothing after the child's event "close". */
+  /** Resolves when the child itself has ended, or could not be started. */
+  readonly exited: Promise<ProcessExit>;
   readonly signal: RunningCommand["signal"];
-  /** The exit code, once the child has ended without a signal. */
-  code(): number;
+  /** Lets the programs that the child has left behind run on. `signal` does nothing afterwards. */
+  release(): void;
 }
 
 /** The ERRORLEVEL of cmd after a command that it did not find. */
 const notFoundByCmd = 9009;
 
-export function spawnTree({ argv: [file, ...args], isMissing, ...options }: Invocation, stdio: IOType[]): ProcessTree {
+/**
+ * On Unix, a child that inherits our output stays in our process group, because it would otherwise
+ * lose the terminal. Signals then reach only the child itself. `program` is its name in errors.
+ */
+export function spawnTree(program: string, { argv, isMissing, ...options }: Invocation, stdio: (IOType | number)[]): ProcessTree {
+  const [file, ...args] = argv;
   const isWindows = process.platform === "win32";
+  const sharesTerminal = stdio[1] === "inherit";
   // The library is opened first, because the job misses what the child starts before it joins.
   const kernel = isWindows ? openKernel() : undefined;
   // On Windows, `detached` means no console, without which PowerShell exits with 0 at once. A
@@ -30,15 +38,48 @@ export function spawnTree({ argv: [file, ...args], isMissing, ...options }: Invo
   const child = childProcess().spawn(file, args, {
     ...options,
     stdio,
-    detached: !isWindows,
+    detached: !isWindows && !sharesTerminal,
     windowsHide: !stdio.includes("inherit"),
   });
-  let isOver = child.pid === undefined;
-  child.once("close", () => (isOver = true));
-  const job = kernel && !isOver ? assignToJob(kernel, child) : undefined;
-  const send: ProcessTree["signal"] = isWindows ? (job?.kill ?? (() => taskkill(child))) : (name) => signalGroup(child, name);
-  const code = (): number => (isMissing && child.exitCode === 1 ? notFoundByCmd : job?.code[0] || (child.exitCode ?? -1));
-  return { child, code, signal: (name) => void (isOver || send(name)) };
+  const job = kernel !== undefined && child.pid !== undefined ? assignToJob(kernel, child) : undefined;
+  let isReleased = child.pid === undefined;
+
+  const exitCode = (code: number | null): number => {
+    if (isMissing && code === 1) return notFoundByCmd;
+    return job?.exitCode() || (code ?? -1);
+  };
+  const exited = new Promise<ProcessExit>((resolve) => {
+    child.on("error", (error) => resolve({ kind: "failed", error: processStartError(program, error) }));
+    child.on("exit", (code, signal) =>
+      resolve(signal === null ? { kind: "exited", code: exitCode(code) } : { kind: "signalled", signal }),
+    );
+  });
+
+  return {
+    child,
+    exited,
+    signal(name) {
+      if (isReleased) return;
+      if (job?.kill !== undefined) job.kill();
+      else if (isWindows) taskkill(child);
+      else if (sharesTerminal) signalChild(child, name);
+      else signalGroup(child, name);
+    },
+    release() {
+      if (!isReleased) job?.close();
+      isReleased = true;
+    },
+  };
+}
+
+/** Avoids child.kill, after which Deno reports every end as caused by that signal. */
+function signalChild(child: ChildProcess, signal: string): void {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  try {
+    process.kill(child.pid, signal);
+  } catch {
+    // It has just ended, or now runs as another user.
+  }
 }
 
 /** Without a job object, only descendants whose parents still run can be found. */
@@ -78,7 +119,6 @@ function assignToJob(kernel: Kernel, child: ChildProcess) {
   const job = kernel.CreateJobObjectW(0, 0);
   const handle = kernel.OpenProcess(querySetQuotaAndTerminate, 0, child.pid);
   const isAssigned = kernel.AssignProcessToJobObject(job, handle) !== 0;
-  const code = new Uint32Array(1);
   const setFlags = (flags: number): unknown =>
     kernel.SetInformationJobObject(
       job,
@@ -87,12 +127,19 @@ function assignToJob(kernel: Kernel, child: ChildProcess) {
       limits.words * 4,
     );
   setFlags(killOnJobClose);
-  child.once("close", () => {
-    // A command that has ended by itself may leave programs running, as on Unix.
-    setFlags(0);
-    // Bun reports only the lowest 8 bits, so a check that exits with 256 would pass.
-    kernel.GetExitCodeProcess(handle, code);
-    for (const each of [job, handle]) kernel.CloseHandle(each);
-  });
-  return { code, kill: isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined };
+
+  return {
+    kill: isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined,
+    /** Bun reports only the lowest 8 bits, so a check that exits with 256 would pass. */
+    exitCode(): number | undefined {
+      const code = new Uint32Array(1);
+      kernel.GetExitCodeProcess(handle, code);
+      return code[0];
+    },
+    close(): void {
+      // A command that has ended by itself may leave programs running, as on Unix.
+      setFlags(0);
+      for (const each of [job, handle]) kernel.CloseHandle(each);
+    },
+  };
 }

@@ -1,5 +1,3 @@
-import type { ChildProcess } from "node:child_process";
-import type { Readable } from "node:stream";
 import type { Clock } from "../../core/ports/clock.ts";
 import type {
   ProcessCommand,
@@ -13,35 +11,37 @@ import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { isResourceExhaustion, processStartError } from "./go-errors.ts";
-import { invocationOf, programOf } from "./invocation.ts";
+import { programOf } from "./invocation.ts";
 import { startGroup } from "./process-group.ts";
-import { type ProcessTree, spawnTree } from "./process-tree.ts";
+import { LeftoverOutputs, waitForOutput } from "./process-output.ts";
+import { spawnCommand } from "./process-streams.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
-/**
- * After a command has ended, its output is looked at in this interval. If nothing has come between
- * two polls, only children that the command left behind can still write, and the output is cut off.
- */
-const strayQuietMillis = 1_000;
+/** What all commands of a runner share. */
+interface Shared {
+  readonly clock: Clock;
+  readonly leftovers: LeftoverOutputs;
+}
 
 /** `ProcessRunner` over node:child_process. */
 export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
+  const shared = { clock, leftovers: new LeftoverOutputs() };
   return {
-    run: (command, cancel) => runWithRetries(clock, resourceExhaustion, command, cancel),
-    start: (command) => start(clock, command),
+    run: (command, cancel) => runWithRetries(shared, resourceExhaustion, command, cancel),
+    start: (command) => start(shared, command),
     ...(process.platform !== "win32" && { startGroup: (command) => startGroup(clock, command) }),
   };
 }
 
 /** If the system cannot start another process at the moment, tries again until the timeout. */
 async function runWithRetries(
-  clock: Clock,
+  shared: Shared,
   resourceExhaustion: ExhaustionRetrier,
   command: ProcessCommand,
   cancel: Cancel | undefined,
 ): Promise<ProcessResult> {
   const attempt = async (): Promise<ProcessResult> => {
-    const result = await run(clock, command, cancel);
+    const result = await run(shared, command, cancel);
     if (result.kind === "failed" && isResourceExhaustion(result.error.cause)) throw result.error.cause;
     return result;
   };
@@ -52,137 +52,72 @@ async function runWithRetries(
   }
 }
 
-function run(clock: Clock, command: ProcessCommand, cancel: Cancel | undefined): Promise<ProcessResult> {
-  if (cancel?.aborted === true) return Promise.resolve(cancelled(cancel));
-  const file = programOf(command.argv);
-  let tree: ProcessTree;
-  try {
-    tree = spawnTree(invocationOf(command.argv, command.env), [command.stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"]);
-  } catch (error) {
-    return Promise.resolve({ kind: "failed", error: processStartError(file, error) });
-  }
-  const { child, signal } = tree;
-  return new Promise((resolve) => {
-    const output = new OutputTail(command.outputBytesMax);
-    const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
-    let killedFor: "timeout" | "cancel" | undefined;
-    const kill = (why: "timeout" | "cancel"): void => {
-      killedFor ??= why;
-      signal("SIGKILL");
-    };
-    const timer = clock.after(command.timeout, () => kill("timeout"));
-    const onCancel = (): void => kill("cancel");
-    cancel?.addEventListener("abort", onCancel);
-    const finish = (result: ProcessResult): void => {
-      timer.cancel();
-      cancel?.removeEventListener("abort", onCancel);
-      resolve(result);
-    };
-    child.stdout?.on("data", (chunk: Bytes) => output.add(chunk));
-    child.stderr?.on("data", (chunk: Bytes) => (errors ?? output).add(chunk));
-    child.on("error", (error) => finish({ kind: "failed", error: processStartError(file, error) }));
-    feed(child, command.stdin);
-    cutStrayOutput(
-      clock,
-      child,
-      () => output.bytesTotal,
-      () => killedFor !== undefined,
-    );
-    child.on("close", (_, signal) => {
-      const said = { output: output.bytes(), outputBytesTotal: output.bytesTotal };
-      if (killedFor === "timeout") finish({ kind: "timeout", ...said });
-      else if (killedFor === "cancel") finish(cancelled(cancel));
-      else if (signal !== null) finish({ kind: "signalled", signal, ...said });
-      else finish({ kind: "exited", code: tree.code(), ...said, ...(errors && { errors: errors.bytes() }) });
-    });
+async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel: Cancel | undefined): Promise<ProcessResult> {
+  if (cancel?.aborted === true) return cancelled(cancel);
+  const { argv, env, stdin = "none", mayLeavePrograms = false } = command;
+  const output = new OutputTail(command.outputBytesMax);
+  const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
+  const child = spawnCommand(clock, {
+    argv,
+    env,
+    stdin,
+    output: (piece) => output.add(piece),
+    errors: errors && ((piece) => errors.add(piece)),
   });
-}
 
-function start(clock: Clock, { argv, env, stdin, output }: StreamingCommand): RunningCommand {
-  const file = programOf(argv);
-  const out = output === "inherit" ? "inherit" : "pipe";
-  let tree: ProcessTree;
-  try {
-    let invocation = invocationOf(argv, env);
-    // Both outputs of a shell go into one pipe, so that their lines stay in order.
-    if ("line" in argv && out === "pipe" && process.platform !== "win32")
-      invocation = { ...invocation, argv: ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', ...invocation.argv] };
-    tree = spawnTree(invocation, [stdin === "inherit" ? "inherit" : "ignore", out, out]);
-  } catch (error) {
-    return {
-      pid: undefined,
-      signal: () => {},
-      ended: Promise.resolve({ kind: "failed", error: processStartError(file, error) }),
-    };
-  }
-  const { child, signal } = tree;
-  if (out === "inherit" && process.platform === "win32") child.once("exit", () => signal("SIGKILL"));
-  let progress = 0;
-  let piecesPending = 0;
-  const passing = async (piece: Bytes): Promise<void> => {
-    piecesPending++;
-    if (output !== "inherit") await output(piece).finally(() => piecesPending--);
-    progress++;
+  let killedFor: "timeout" | "cancel" | undefined;
+  const kill = (reason: "timeout" | "cancel"): void => {
+    killedFor ??= reason;
+    child.signal("SIGKILL");
   };
-  const closed = new Promise<ProcessExit>((resolve) => {
-    child.on("error", (error) => resolve({ kind: "failed", error: processStartError(file, error) }));
-    // A busy receiver counts as progress, because a runtime need not read ahead meanwhile.
-    cutStrayOutput(clock, child, () => (progress += piecesPending));
-    child.on("close", (_, signal) =>
-      resolve(signal === null ? { kind: "exited", code: tree.code() } : { kind: "signalled", signal }),
-    );
-  });
-  const passed = output === "inherit" ? [] : [child.stdout, child.stderr].map((stream) => passOn(stream, passing));
-  const ended = Promise.all([closed, ...passed]).then(([end]) => end);
-  return { pid: child.pid, signal, ended };
-}
+  const onCancel = (): void => kill("cancel");
+  const timer = clock.after(command.timeout, () => kill("timeout"));
+  cancel?.addEventListener("abort", onCancel);
+  const stopKilling = (): void => {
+    timer.cancel();
+    cancel?.removeEventListener("abort", onCancel);
+    child.release();
+  };
 
-/** Passes the pieces on one after the other. Never rejects. */
-async function passOn(stream: Readable | null, output: (piece: Bytes) => Promise<void>): Promise<void> {
-  try {
-    for await (const chunk of stream ?? []) await output(new Uint8Array(chunk as Uint8Array));
-  } catch {
-    // The output was cut off. All that was printed before has been passed on, and the exit is
-    // reported separately.
+  const { exit, readers } = await child.exited;
+  const leavesPrograms = mayLeavePrograms && killedFor === undefined;
+  if (leavesPrograms) stopKilling();
+  // A program that has left the process group is not killed with it, and could write for ever.
+  await waitForOutput(clock, readers, () => leavesPrograms || killedFor !== undefined);
+  stopKilling();
+  for (const reader of readers) {
+    if (leavesPrograms) leftovers.add(reader);
+    else reader.close();
   }
+
+  const written = { output: output.bytes(), outputBytesTotal: output.bytesTotal };
+  if (killedFor === "cancel") return cancelled(cancel);
+  if (exit.kind === "failed") return exit;
+  if (killedFor === "timeout") return { kind: "timeout", ...written };
+  if (exit.kind === "signalled") return { ...exit, ...written };
+  return { ...exit, ...written, ...(errors && { errors: errors.bytes() }) };
 }
 
-/**
- * Stops reading after an ended command when only its leftover children could still write. The
- * command's own output is read completely, even if this process was paused or the receiver is
- * slow, because the system is asked for more between two polls. `moved` returns a number that grows
- * with the output. When `isOver` is true, nothing more is waited for, because a child that has left
- * the process group is not killed with it.
- */
-function cutStrayOutput(clock: Clock, child: ChildProcess, moved: () => number, isOver = (): boolean => false): void {
-  child.on("exit", () => {
-    let seen = -1;
-    const look = (): void => {
-      const now = moved();
-      const waiting = [child.stdout, child.stderr].some((stream) => (stream?.readableLength ?? 0) > 0);
-      if ((now === seen && !waiting) || isOver()) {
-        child.stdout?.destroy();
-        child.stderr?.destroy();
-        return;
-      }
-      seen = now;
-      stray = clock.after(strayQuietMillis, look);
-    };
-    let stray = clock.after(strayQuietMillis, look);
-    child.once("close", () => stray.cancel());
-  });
+function start({ clock, leftovers }: Shared, command: StreamingCommand): RunningCommand {
+  const child = spawnCommand(clock, command);
+  const waitForEnd = async (): Promise<ProcessExit> => {
+    const { exit, readers } = await child.exited;
+    await waitForOutput(clock, readers, () => false);
+    child.release();
+    for (const reader of readers) leftovers.add(reader);
+    return exit;
+  };
+  return {
+    get pid() {
+      return child.pid();
+    },
+    signal: child.signal,
+    ended: waitForEnd(),
+  };
 }
 
 function cancelled(cancel: Cancel | undefined): ProcessResult {
   return { kind: "failed", error: new AgentError("cancelled", { message: "context canceled", cause: cancel?.reason }) };
-}
-
-function feed(child: ChildProcess, stdin: Bytes | undefined): void {
-  // Without a descriptor to spare, Node gives a command that it could not start no streams at all.
-  if (stdin === undefined || !child.stdin) return;
-  // A command may ignore its input. That breaks the pipe, and is no error.
-  child.stdin.on("error", () => {});
-  child.stdin.end(stdin);
 }
 
 /** Keeps the last `bytesMax` bytes of a stream, in a ring buffer of fixed size. */

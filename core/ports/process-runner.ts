@@ -10,8 +10,9 @@ export interface ProcessRunner {
    */
   run(command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult>;
   /**
-   * Starts a command without a time limit, in its own process group. Never throws: if the start
-   * fails, `ended` reports it. On Windows, a command that inherits the output ends with its group.
+   * Starts a command without a time limit, in its own process group. A command that inherits the
+   * output shares this process's group and terminal instead. Programs that it leaves behind run on.
+   * Never throws: if the start fails, `ended` reports it.
    */
   start(command: StreamingCommand): RunningCommand;
   /**
@@ -29,6 +30,7 @@ export type CommandLine = readonly [string, ...string[]] | { readonly line: stri
 
 /** A command that writes to this process's own output. It has no controlling terminal. */
 export interface ProcessGroupCommand extends Omit<StreamingCommand, "output"> {
+  readonly stdin: "inherit" | "none";
   /** If this process dies, the group gets SIGTERM, and at most this much later SIGKILL. */
   readonly grace: Millis;
 }
@@ -40,7 +42,9 @@ export interface RunningProcessGroup extends RunningCommand {
    * process is stopped or dead by then.
    */
   allow(time: Millis): void;
-  /** Resolves after `ended`, when no process of the group runs any more. Never rejects. */
+  /** After `ended`, lets the rest of the group run on without a limit, and beyond this process. */
+  release(): void;
+  /** Resolves after `ended`, when the group is empty or released. Never rejects. */
   readonly emptied: Promise<void>;
   /** Says whether the group was killed because the process that enforces `allow` has ended. */
   hasLostWatchdog(): boolean;
@@ -51,8 +55,8 @@ export interface StreamingCommand {
   readonly argv: CommandLine;
   /** Added to this process's own environment. */
   readonly env: Readonly<Record<string, string>>;
-  /** This process's own standard input, or none. */
-  readonly stdin: "inherit" | "none";
+  /** This process's own standard input, none, or these bytes. */
+  readonly stdin: "inherit" | "none" | Bytes;
   /**
    * This process's own output, or a function that receives each piece of standard output and
    * standard error. No more is read until the promise that it returns has settled.
@@ -61,9 +65,12 @@ export interface StreamingCommand {
 }
 
 export interface RunningCommand {
-  /** Undefined when the command could not be started. */
+  /** Undefined until the command has started, and if it could not be started. */
   readonly pid: number | undefined;
-  /** Signals the whole group. Harmless when it has ended. On Windows, every signal kills. */
+  /**
+   * Signals the command's own process group, or else the command alone. Harmless when it has ended.
+   * On Windows, every signal kills the command and its descendants.
+   */
   signal(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): void;
   /** Resolves when the command has ended and its output is complete. Never rejects. */
   readonly ended: Promise<ProcessExit>;
@@ -87,6 +94,11 @@ export interface ProcessCommand {
   /** If given, stderr is no part of `output`. So many of its last bytes are kept in `errors`. */
   readonly errorBytesMax?: number;
   readonly stdin?: Bytes;
+  /**
+   * If true, programs that the command leaves behind are not waited for and not killed. What they
+   * write to its output is read and discarded. Default: false.
+   */
+  readonly mayLeavePrograms?: boolean;
 }
 
 /** How the process of `ProcessRunner.run` has ended, and what it has written. */

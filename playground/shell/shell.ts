@@ -115,7 +115,7 @@ function childrenOf(parent: Process): ProcessRunner {
       const exit = execute(argv, {
         ...parent,
         env: { ...parent.env, ...env },
-        stdin: stdin === "inherit" ? parent.stdin : emptyBytes,
+        stdin: stdin === "inherit" ? parent.stdin : stdin === "none" ? emptyBytes : stdin,
         interrupt: stop.signal,
       });
       return { pid: ++lastPid, signal: () => stop.abort(), ended: exit.then((code) => ({ kind: "exited", code })) };

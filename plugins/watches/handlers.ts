@@ -65,6 +65,7 @@ async function runProgram(
     timeout: scriptHandlerTimeout,
     outputBytesMax,
     stdin: utf8(`${jsonInInsertionOrder(state)}\n`),
+    mayLeavePrograms: true,
   };
   const result = await processes.run(command, cancel);
   if (cancel.aborted) return;

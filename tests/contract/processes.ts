@@ -11,6 +11,7 @@ import { ample, claim, type Subject } from "./subject.ts";
 
 const isWindows = process.platform === "win32";
 const noSignals = { win32: "Windows has no signals between processes" };
+const noPipes = { win32: "Windows has no /dev", darwin: "only Linux needs and gets real pipes" };
 const said = (result: ProcessResult): string => (result.kind === "failed" ? result.error.message : text(result.output).trim());
 
 /** A program that holds a connection for as long as it lives. */
@@ -203,6 +204,36 @@ export function processesContract(subject: Subject<"processes">): void {
       const result = await running;
       assert.equal(result.kind === "failed" && result.error.message, "context canceled");
     });
+
+    itExceptOn(noPipes, "Processes.run lets a script open /dev/stdin, /dev/stdout and /dev/stderr", async () => {
+      const argv = ["/bin/sh", "-ec", "cat /dev/stdin >/dev/stdout; echo error >/dev/stderr"] as const;
+      const result = await run(argv, { stdin: utf8("input"), errorBytesMax: 100 });
+      assert.ok(result.kind === "exited" && result.errors !== undefined);
+      assert.deepEqual([result.code, text(result.output), text(result.errors)], [0, "input", "error\n"]);
+    });
+
+    claim(subject, "Processes.run feeds an input that is larger than a pipe, and lets a command ignore it", async () => {
+      const stdin = new Uint8Array(4_000_000).fill(97);
+      assert.equal(said(await runScript("out(String((await input()).length));", { stdin })), "4000000");
+      assert.equal(said(await runScript('out("ignored");', { stdin })), "ignored");
+    });
+
+    claim(
+      subject,
+      "Processes.run with mayLeavePrograms returns although a program that is left behind keeps printing",
+      async () => {
+        const program = await observedProgram();
+        // At its first input from the test, it writes more than any buffer holds, and then answers.
+        const answer = `.on("data", function () { process.stdout.write(new Uint8Array(4e6), (error) => this.end(String(error ?? "alive"))); })`;
+        const source = `setInterval(() => process.stdout.write("log"), 100).unref(); ${program.source.replace(".resume()", answer)}`;
+        const result = await runScript(`background(${JSON.stringify(script(source))});`, { mayLeavePrograms: true });
+        assert.equal(result.kind, "exited");
+
+        const [socket] = await program.started;
+        socket.write("go");
+        assert.equal(String((await once(socket, "data"))[0]), "alive");
+      },
+    );
 
     itExceptOn(noSignals, "Processes.run reports the signal that ended the command", async () => {
       const result = await run(["/bin/sh", "-c", "kill -TERM $$"]);

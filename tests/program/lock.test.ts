@@ -63,17 +63,24 @@ describe("consul lock with real processes", { concurrency: 5 }, () => {
     const work = await first.working();
     first.child.kill("SIGTERM");
     await assertSucceeded(work, "terminated");
-    assert.equal((await first.closed).code, 2);
+    const { code, output } = await first.closed;
+    assert.match(output, /Interrupted, so the child and its process group were stopped/);
+    assert.equal(code, 2);
   });
 
-  it("consul lock ends the processes that its child leaves in the background", async () => {
-    using first = startLock(agent, [
-      "-child-exit-code",
-      "left",
-      'trap "" TERM; sleep 300 & echo "pid $! fence $CONSUL_LOCK_FENCE."',
-    ]);
-    await assertSucceeded(await first.working(), "left");
-    assert.equal((await first.closed).code, 0);
+  for (const code of [0, 3])
+    it(`consul lock leaves a background program running when its child exits with ${code}`, async () => {
+      // The program prints only after `consul lock` has exited, and a watchdog would have acted.
+      const program = "(while kill -0 $PPID 2>/dev/null; do sleep 0.1; done; sleep 1; echo survived) &";
+      using first = startLock(agent, [`left-${code}`, `${program} exit ${code}`]);
+      const failure = code === 0 ? "" : `Error running handler: exit status ${code}\n`;
+      assert.deepEqual(await first.closed, { code: 0, output: `${failure}survived\n` });
+    });
+
+  it("consul lock stops the rest of the process group, and says so, when a signal ends its child", async () => {
+    using first = startLock(agent, ["killed", 'trap "" TERM; sleep 300 & echo "pid $! fence $CONSUL_LOCK_FENCE."; kill -9 $$']);
+    await assertSucceeded(await first.working(), "killed");
+    assert.match((await first.closed).output, /A signal ended the child, so its process group was stopped/);
   });
 
   it("the child of `consul lock` gets SIGTERM even if `consul lock` is killed just as the child starts", async () => {

@@ -50,7 +50,8 @@ export const command = defineCommand({
 Waits for the lock at a prefix of the KV store, runs the child with CONSUL_LOCK_HELD=true, and releases the lock when it ended.
 CONSUL_LOCK_FENCE is a number that is greater for each later holder.
 
-When the child ends, the lock is lost, or we are interrupted or killed, the child's process group gets SIGTERM, and within 5 seconds SIGKILL.
+When the child exits by itself, programs that it has started in the background keep running.
+When the lock is lost, a signal ends the child, or we are interrupted or killed, the child's process group gets SIGTERM, and within 5 seconds SIGKILL.
 On Windows it is killed at once. After a lost lock, or if the child cannot be started, the exit code is 1.
 
 With -n, that many may hold it at the same time; all who compete for one prefix have to say the same number.`,
@@ -149,7 +150,7 @@ async function hold(
 ): Promise<number> {
   const { context, flags } = call;
   const { clock } = context;
-  const { end, lost } = await runWithLock(
+  const { end, lost, isInterrupted } = await runWithLock(
     { ...acquisition, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
     {
       argv: childArgv(flags.shell, words),
@@ -159,10 +160,13 @@ async function hold(
   );
   if (lost !== undefined) {
     await withdraw(call, acquisition);
-    throw new CommandError(`Lock lost, so the child was stopped and may not have finished: ${lost}`);
+    throw new CommandError(`Lock lost, so the child and its process group were stopped and may not have finished: ${lost}`);
   }
   const error = exitErrorOf(end);
   if (error !== undefined) printError(context, `Error ${end.kind === "failed" ? "starting" : "running"} handler: ${error}`);
+  if (isInterrupted)
+    printError(context, "Interrupted, so the child and its process group were stopped and may not have finished");
+  else if (end.kind === "signalled") printError(context, "A signal ended the child, so its process group was stopped, too");
   await orFail("Lock release failed", release(acquisition.lockable, clock, acquisition.session));
   await acquisition.session.destroy();
   const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, sessionTtlDefault, acquisition.lockable.cleanUp()));

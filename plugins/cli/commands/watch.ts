@@ -6,17 +6,16 @@
 import { formatDuration } from "../../../core/go/duration.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
-import type { CommandLine, ProcessResult } from "../../../core/ports/process-runner.ts";
+import type { CommandLine, RunningCommand } from "../../../core/ports/process-runner.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
-import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf, unreachable } from "../../../core/types/errors.ts";
-import type { Millis } from "../../../core/types/ids.ts";
+import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
+import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
 import { WatchParameters, type WatchQuery, type WatchUpdate, watchQuery, watchUpdates } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
-import { childArgv } from "../child.ts";
+import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -50,7 +49,7 @@ export const command = defineCommand({
   description: `
 Watches a part of the state. Without a child, prints it as JSON and ends. With one, runs the child now and after each
 change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted or until the child fails. The
-child's output is shown when it ends.
+child writes to this command's own outputs, and gets its SIGINT and SIGTERM.
 
 With -type=changes, the child gets a list of changes, each with the record before and after. No change is left out or
 repeated, however slow the child is. If the servers have forgotten some, the list has a reset and the whole state.`,
@@ -71,13 +70,6 @@ repeated, however slow the child is. If the servers have forgotten some, the lis
 
 type WatchCall = Call<typeof flags>;
 
-/**
- * Consul has no time limit. This one only prevents a child that hangs from blocking the watch
- * forever.
- */
-const childTimeout: Millis = 24 * 3_600_000;
-const childOutputBytesMax = 16 * 1024 * 1024;
-
 async function run(call: WatchCall): Promise<number> {
   const { context } = call;
   const watch = watchOf(call);
@@ -89,14 +81,28 @@ async function run(call: WatchCall): Promise<number> {
   if (watch.isStream === true) await requireChanges(api);
 
   const stop = new CancelSource();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), stop);
+  let child: RunningCommand | undefined;
+  for (const signal of ["SIGINT", "SIGTERM"] as const) {
+    const forward = (): void => {
+      child?.signal(signal);
+      stop.abort();
+    };
+    context.host.onSignal(signal, forward, stop);
+  }
+
   try {
     for await (const { index, shown } of changes(context, api, watch, call.flags.type, stop)) {
       if (argv === undefined) {
         printLine(context, indentJson(jsonInInsertionOrder(shown)));
         return 0;
       }
-      await runChild(context, argv, { ...childEnvironment(call), CONSUL_INDEX: String(index) }, shown, stop);
+      child = startChild(context, argv, { ...childEnvironment(call), CONSUL_INDEX: String(index) }, shown);
+      // As in Consul, an interrupt does not wait for the child.
+      const end = await unlessCancelled(child.ended, stop).catch(() => undefined);
+      if (end === undefined) return 0;
+      const error = exitErrorOf(end);
+      if (error !== undefined)
+        throw new CommandError(`Error ${end.kind === "failed" ? "starting" : "executing"} handler: ${error}`);
     }
     return 0;
   } finally {
@@ -175,36 +181,12 @@ function childEnvironment({ flags, given }: WatchCall): Record<string, string> {
   return Object.fromEntries(names.map((name) => [clientFlags[name].env, flags[name]]));
 }
 
-async function runChild(
-  context: CliContext,
+function startChild(
+  { processes }: CliContext,
   argv: CommandLine,
   env: Readonly<Record<string, string>>,
   shown: ExactJson,
-  cancel: Cancel,
-): Promise<void> {
-  if (context.processes === undefined) throw new CommandError("consul watch: this runtime cannot run other programs");
-  const stdin = utf8(`${jsonInInsertionOrder(shown)}\n`);
-  const result = await context.processes.run(
-    { argv, env, timeout: childTimeout, outputBytesMax: childOutputBytesMax, stdin },
-    cancel,
-  );
-  if (cancel.aborted) return;
-  if (result.kind !== "failed") context.host.stdout(result.output);
-  const error = handlerErrorOf(result);
-  if (error !== undefined) throw new CommandError(error);
-}
-
-function handlerErrorOf(result: ProcessResult): string | undefined {
-  switch (result.kind) {
-    case "exited":
-      return result.code === 0 ? undefined : `Error executing handler: exit status ${result.code}`;
-    case "signalled":
-      return `Error executing handler: signal: ${result.signal}`;
-    case "timeout":
-      return `Error executing handler: still running after ${childTimeout / 3_600_000} hours`;
-    case "failed":
-      return `Error starting handler: ${result.error.message}`;
-    default:
-      return unreachable(result);
-  }
+): RunningCommand {
+  if (processes === undefined) throw new CommandError("consul watch: this runtime cannot run other programs");
+  return processes.start({ argv, env, stdin: utf8(`${jsonInInsertionOrder(shown)}\n`), output: "inherit" });
 }

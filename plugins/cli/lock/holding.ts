@@ -1,4 +1,7 @@
-/** Runs the child of `consul lock`, and ends its process group before another can hold the lock. */
+/**
+ * Runs the child of `consul lock`. Unless the child exits by itself, its process group is stopped
+ * before another can hold the lock.
+ */
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ProcessExit, ProcessGroupCommand, ProcessRunner, RunningProcessGroup } from "../../../core/ports/process-runner.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
@@ -22,11 +25,19 @@ export interface HeldLock {
   log(line: string): void;
 }
 
-/** Resolves when the whole group has ended. `lost` says why the lock was lost, if it was. */
+export interface Outcome {
+  readonly end: ProcessExit;
+  /** Why the lock was lost, if it was. */
+  readonly lost: string | undefined;
+  /** Whether a request to stop has cut the child short. */
+  readonly isInterrupted: boolean;
+}
+
+/** Resolves when the child has exited by itself, or else when its whole group has ended. */
 export async function runWithLock(
   { clock, processes, session, lockable, monitorRetries, stop, log }: HeldLock,
   command: Omit<ProcessGroupCommand, "grace">,
-): Promise<{ readonly end: ProcessExit; readonly lost: string | undefined }> {
+): Promise<Outcome> {
   log("Starting handler");
   const child = startGroup(processes, { ...command, grace: killGrace });
   const timeLeft = (): Millis => session.exclusiveFor() - killMargin;
@@ -38,33 +49,56 @@ export async function runWithLock(
   const onLost = (why: unknown): void => lost.abort(why);
   abortWith(session.ended, { abort: () => onLost(session.ended.reason) });
   void monitor(lockable, { clock, retriesMax: monitorRetries, onLost, onReplaced: () => child.signal("SIGKILL") }, over);
-  const hasEnded = await new Promise<boolean>((resolve) => {
-    void child.ended.then(() => resolve(true));
-    for (const cancel of [lost, stop]) abortWith(cancel, { abort: () => resolve(false) });
+  const ownEnd = await new Promise<ProcessExit | undefined>((resolve) => {
+    void child.ended.then(resolve);
+    for (const cancel of [lost, stop]) abortWith(cancel, { abort: () => resolve(undefined) });
   });
-
-  // A child that has ended may have left processes in the background.
-  child.signal("SIGTERM");
-  const killTimer = clock.after(Math.min(killGrace, timeLeft()), () => {
-    child.signal("SIGKILL");
-    log("Child did not exit after grace period, killing");
-  });
-  if (!hasEnded) {
-    log(lost.aborted ? "Lock lost, killing child" : "Shutdown triggered, killing child");
+  const isInterrupted = ownEnd === undefined && !lost.aborted;
+  if (ownEnd === undefined) {
+    log(isInterrupted ? "Shutdown triggered, killing child" : "Lock lost, killing child");
     log(`Terminating child pid ${child.pid}`);
   }
-  await child.emptied;
-  killTimer.cancel();
+
+  // The lease may have run out while this process was suspended.
+  session.verify();
+  // A shell that a signal has ended leaves its current step running, which still needs the lock.
+  if (ownEnd?.kind === "exited" && !lost.aborted) child.release();
+  else await stopGroup(child, { clock, log }, Math.min(killGrace, timeLeft()));
+
   over.abort();
   session.verify();
   if (!lost.aborted && child.hasLostWatchdog()) onLost("its watchdog process has ended");
-  log(hasEnded ? "Child terminated, releasing lock" : "Child terminated");
-  return { end: await child.ended, lost: lost.aborted ? String(lost.reason) : undefined };
+  log(ownEnd === undefined ? "Child terminated" : "Child terminated, releasing lock");
+  return { end: await child.ended, lost: lost.aborted ? String(lost.reason) : undefined, isInterrupted };
+}
+
+async function stopGroup(
+  child: RunningProcessGroup,
+  { clock, log }: Pick<HeldLock, "clock" | "log">,
+  grace: Millis,
+): Promise<void> {
+  child.signal("SIGTERM");
+  const killTimer = clock.after(grace, () => {
+    child.signal("SIGKILL");
+    log("Child did not exit after grace period, killing");
+  });
+  await child.emptied;
+  killTimer.cancel();
 }
 
 /** Without a watchdog, the child goes on while this process is suspended. */
 function startGroup(processes: ProcessRunner, command: ProcessGroupCommand): RunningProcessGroup {
   if (processes.startGroup !== undefined) return processes.startGroup(command);
   const child = processes.start({ ...command, output: "inherit" });
-  return { ...child, allow: () => {}, hasLostWatchdog: () => false, emptied: child.ended.then(() => {}) };
+  return {
+    get pid() {
+      return child.pid;
+    },
+    signal: (name) => child.signal(name),
+    ended: child.ended,
+    emptied: child.ended.then(() => {}),
+    allow: () => {},
+    release: () => {},
+    hasLostWatchdog: () => false,
+  };
 }

@@ -1,4 +1,6 @@
 /** Output that comes after the end of its command. The test controls the clock. */
+import { PassThrough } from "node:stream";
+import { LeftoverOutputs, leftoverOutputsMax, OutputReader } from "../../../adapters/node-api/process-output.ts";
 import { createProcesses } from "../../../adapters/node-api/processes.ts";
 import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
 import { text } from "../../../core/types/bytes.ts";
@@ -74,4 +76,37 @@ describe("output after the end of a command", () => {
     assert.deepEqual(await running.ended, { kind: "exited", code: 0 });
     process.kill(Number(printed), "SIGKILL");
   });
+});
+
+it("LeftoverOutputs closes only the oldest output when it has too many, and does not count those that have ended", async () => {
+  const leftovers = new LeftoverOutputs();
+  const add = () => {
+    const stream = new PassThrough();
+    const reader = new OutputReader(stream, undefined, () => {});
+    leftovers.add(reader);
+    return { stream, reader };
+  };
+  const outputs = Array.from({ length: leftoverOutputsMax - 1 }, add);
+  const ended = add();
+  ended.stream.end();
+  await ended.reader.done;
+
+  outputs.push(add(), add());
+  assert.deepEqual(
+    outputs.filter(({ stream }) => stream.destroyed),
+    [outputs[0]],
+  );
+});
+
+const hasPipes = process.platform === "linux";
+
+it("processes.run falls back to sockets if the shell does not provide a pipe in time", { skip: !hasPipes }, async () => {
+  const clock = new VirtualClock();
+  const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
+  const argv = ["/bin/sh", "-c", "test -S /dev/stdout && echo socket"] as const;
+  const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
+  // No I/O happens before the timer fires.
+  await clock.advance(5_000);
+  const result = await running;
+  assert.equal(result.kind === "exited" && text(result.output), "socket\n");
 });

@@ -287,7 +287,8 @@ describe("consul lock with an agent that fails", () => {
     const startGroup: ProcessRunner["startGroup"] = (command) => {
       const child = processes.start({ ...command, output: "inherit" });
       times.push(command.grace);
-      return { ...child, allow: (time) => times.push(time), emptied: child.ended.then(() => {}), hasLostWatchdog: () => true };
+      const emptied = child.ended.then(() => {});
+      return { ...child, allow: (time) => times.push(time), release: () => {}, emptied, hasLostWatchdog: () => true };
     };
     Object.assign(processes, { startGroup });
     await passSeconds(agent, 3).then(endChild);

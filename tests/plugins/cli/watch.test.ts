@@ -1,6 +1,6 @@
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { ProcessCommand, ProcessResult, ProcessRunner } from "../../../core/ports/process-runner.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import type { ProcessRunner, StreamingCommand } from "../../../core/ports/process-runner.ts";
+import { text } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { FakeHost, type Scripted, ScriptedHttpClient } from "../../support/fake-host.ts";
@@ -10,7 +10,7 @@ interface Watched {
   readonly code: number;
   readonly host: FakeHost;
   readonly targets: readonly string[];
-  readonly children: readonly ProcessCommand[];
+  readonly children: readonly StreamingCommand[];
   /** The delays for which the clock was asked. */
   readonly pauses: readonly number[];
 }
@@ -26,15 +26,15 @@ async function watch(options: {
 }): Promise<Watched> {
   const host = new FakeHost({ argv: ["watch", "-type=key", "-key=a", ...options.words] });
   const httpClient = new ScriptedHttpClient([{ status: 200, body: "{}" }, ...options.responses]);
-  const children: ProcessCommand[] = [];
+  const children: StreamingCommand[] = [];
   const pauses: number[] = [];
   const processes: ProcessRunner = {
-    run(command): Promise<ProcessResult> {
+    start(command) {
       const code = options.exits[children.length] as number;
       children.push(command);
-      return Promise.resolve({ kind: "exited", code, output: utf8(`child ${children.length}\n`), outputBytesTotal: 8 });
+      return { pid: 1, signal: () => {}, ended: Promise.resolve({ kind: "exited", code }) };
     },
-    start: () => assert.fail("a watch's child runs to its end"),
+    run: () => assert.fail("a watch's child writes to the command's own outputs"),
   };
   const clock = {
     wall: () => 0,
@@ -86,11 +86,7 @@ describe("consul watch", () => {
         ],
       ],
     );
-    assert.deepEqual(host.written, {
-      ...host.written,
-      stdout: "child 1\nchild 2\n",
-      stderr: "Error executing handler: exit status 1\n",
-    });
+    assert.equal(host.written.stderr, "Error executing handler: exit status 1\n");
     assert.equal(code, 1);
   });
 

@@ -142,6 +142,7 @@ describe("configured watches", () => {
         env: { CONSUL_INDEX: String(index) },
         timeout: scriptHandlerTimeout,
         outputBytesMax: 4096,
+        mayLeavePrograms: true,
         stdin: pair(index),
       })),
     );
