@@ -13,6 +13,7 @@ import {
   type ApiContext,
   bool,
   buildRenderedReply,
+  callerOf,
   checkAllowedMethod,
   type DecodedFields,
   emptyReply,
@@ -132,13 +133,17 @@ async function create(context: ApiContext, request: HttpRequest): Promise<HttpRe
   return jsonReply(jsonInInsertionOrder({ ID: id }), isPretty(request, context.agent));
 }
 
-function change({ agent, crypto }: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
-  return applyPreparedQuery(
-    { store: agent.store, crypto },
-    operation,
-    preparedQueryFromJson(fields),
-    parseWriteOptions(request, agent),
-  );
+async function change(context: ApiContext, request: HttpRequest, operation: string, fields: DecodedFields): Promise<string> {
+  const { agent, crypto } = context;
+  const query = preparedQueryFromJson(fields);
+  const where = parseWriteOptions(request, agent);
+
+  // The server checks the token too, but only after this agent has compiled the template. Another
+  // datacenter may have tokens that are unknown here.
+  if (query.template.type !== "" && where.datacenter === undefined)
+    agent.acl.demand(await callerOf(agent, request), { resource: "query", action: "write", name: query.name });
+
+  return applyPreparedQuery({ store: agent.store, crypto }, operation, query, where);
 }
 
 function readQuery(request: HttpRequest): Promise<DecodedFields> {

@@ -37,8 +37,8 @@ export class PerIpLimiter {
 
   /**
    * Returns undefined if the client already has `connectionsMax` connections, or if too few file
-   * descriptors are left and no larger peer without a credential can give one up. Clients of a Unix socket have no address. They count as
-   * one, to which `connectionsMax` does not apply.
+   * descriptors are left and no larger peer without a credential can give one up. Clients of a Unix
+   * socket have no address. They count as one, to which `connectionsMax` does not apply.
    */
   admit(address: Address, account: Account, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;

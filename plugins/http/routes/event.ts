@@ -31,6 +31,12 @@ export function eventRoutes(context: ApiContext): readonly Route[] {
 async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   if (request.rest === "") throw new HttpError(400, "Missing name");
   refuseUnprintableName(request, agent.config);
+  const where = parseWriteOptions(request, agent);
+  // The server checks the token too, but only after this agent has compiled the filters. Another
+  // datacenter may have tokens that are unknown here.
+  if (where.datacenter === undefined)
+    agent.acl.demand(await callerOf(agent, request), { resource: "event", action: "write", name: request.rest });
+
   const event = await agent.events.fire(
     {
       name: request.rest,
@@ -39,7 +45,7 @@ async function fire({ agent }: ApiContext, request: HttpRequest): Promise<HttpRe
       serviceFilter: request.query.get("service"),
       tagFilter: request.query.get("tag"),
     },
-    parseWriteOptions(request, agent),
+    where,
   );
   return jsonReply(eventJson(event), isPretty(request, agent));
 }
