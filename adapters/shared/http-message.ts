@@ -7,7 +7,14 @@ import { AgentError } from "../../core/types/errors.ts";
  * the same limit.
  */
 const headBytesMax = 10 * 1024 * 1024;
+/** Go has no such limit. But millions of short lines would take seconds, and much memory. */
+const headerLinesMax = 10_000;
 const chunkLineBytesMax = 4_096;
+/**
+ * As in Go, the framing of a chunk may have 16 bytes and twice the length of its data. All chunks
+ * together may exceed that by this much. Otherwise, each byte of data could keep kilobytes alive.
+ */
+const excessFramingBytesMax = 16 * 1024;
 
 /** Most interim answers (1xx) before the real one, as in Go's transport. */
 const interimResponsesMax = 5;
@@ -47,9 +54,10 @@ async function readHeaders(reader: ByteReader): Promise<Record<string, string>> 
   const headers: Record<string, string> = Object.create(null);
   let room = headBytesMax;
   let last: string | undefined;
-  for (;;) {
+  for (let lines = 1; ; lines++) {
     const line = await reader.line(room);
     if (line === "") return headers;
+    if (lines > headerLinesMax) throw broken(`the response has more than ${headerLinesMax} header lines`);
     room = Math.max(room - line.length - 2, 0);
     if (/^[ \t]/.test(line) && last !== undefined) {
       headers[last] += ` ${line.trim()}`;
@@ -140,11 +148,14 @@ async function readSized(reader: ByteReader, options: BodyParts, length: number)
 }
 
 async function readChunked(reader: ByteReader, options: BodyParts): Promise<void> {
+  let excess = 0;
   while (!options.full) {
     const line = await reader.line(chunkLineBytesMax);
     const size = /^([0-9a-fA-F]{1,12})[ \t]*(?:;.*)?$/.exec(line)?.[1];
     if (size === undefined) throw broken("invalid byte in chunk length");
     const length = Number.parseInt(size, 16);
+    excess = Math.max(excess + line.length + 2 - (16 + 2 * length), 0);
+    if (excess > excessFramingBytesMax) throw broken("chunked encoding contains too much non-data");
     if (length === 0) {
       await readHeaders(reader);
       return;

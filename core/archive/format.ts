@@ -255,12 +255,12 @@ export function parseMeta(json: Bytes): ArchiveMeta {
     : [];
   return {
     version: whole("Version"),
-    id: String(fields["ID"] ?? ""),
+    id: textOrEmpty(fields["ID"]),
     index: whole("Index"),
     term: whole("Term"),
     servers: servers.map((server) => ({
-      id: String(server?.["ID"] ?? ""),
-      address: String(server?.["Address"] ?? ""),
+      id: textOrEmpty(server?.["ID"]),
+      address: textOrEmpty(server?.["Address"]),
       voter: server?.["Suffrage"] === 0,
     })),
     size: whole("Size"),
@@ -268,6 +268,10 @@ export function parseMeta(json: Bytes): ArchiveMeta {
     ...(whole("LogIndex") > 0 && { logIndex: whole("LogIndex") }),
     ...(whole("LastCommitIndex") > 0 && { lastCommit: { term: whole("LastCommitTerm"), index: whole("LastCommitIndex") } }),
   };
+}
+
+function textOrEmpty(value: unknown): string {
+  return typeof value === "string" ? value : "";
 }
 
 /** An error in an archive. The message is the part of Consul's text that is known so far. */

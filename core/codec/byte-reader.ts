@@ -26,18 +26,17 @@ export class ByteReader {
    * `bytesMax`, and with `connection-closed` at the end of the stream.
    */
   async line(bytesMax: number): Promise<string> {
-    let searched = 0;
+    let line = "";
     for (;;) {
-      const end = this.#unread.indexOf(lineFeed, searched);
-      if (end > bytesMax || (end < 0 && this.#unread.length > bytesMax))
-        throw new AgentError("too-large", { message: "line too long" });
-      if (end >= 0) {
-        const line = this.#take(end + 1);
-        return latin1(line, line[end - 1] === carriageReturn ? end - 1 : end);
-      }
-      searched = this.#unread.length;
+      const end = this.#unread.indexOf(lineFeed);
+      const length = end < 0 ? this.#unread.length : end;
+      if (line.length + length > bytesMax) throw new AgentError("too-large", { message: "line too long" });
+      line += latin1(this.#take(length));
+      if (end >= 0) break;
       if (!(await this.#fill())) throw unexpectedEnd();
     }
+    this.#take(1);
+    return line.endsWith("\r") ? line.slice(0, -1) : line;
   }
 
   /** Exactly this many bytes. The caller must limit `length`. */
@@ -64,24 +63,27 @@ export class ByteReader {
     return taken;
   }
 
+  /** Called only when all earlier bytes have been taken, so no byte is copied. */
   async #fill(): Promise<boolean> {
     const chunk = await this.#stream.read();
     if (chunk === undefined) return false;
     this.bytesRead += chunk.length;
-    this.#unread = this.#unread.length === 0 ? chunk : concat([this.#unread, chunk]);
+    this.#unread = chunk;
     return true;
   }
 }
 
 const lineFeed = 10;
-const carriageReturn = 13;
+/** Engines limit the number of arguments of a call. */
+const argumentsMax = 8192;
 
 function unexpectedEnd(): AgentError {
   return new AgentError("connection-closed", { message: "unexpected EOF" });
 }
 
-function latin1(bytes: Bytes, length: number): string {
+function latin1(bytes: Bytes): string {
   let text = "";
-  for (let at = 0; at < length; at++) text += String.fromCharCode(bytes[at] as number);
+  for (let at = 0; at < bytes.length; at += argumentsMax)
+    text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + argumentsMax));
   return text;
 }

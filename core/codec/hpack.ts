@@ -82,7 +82,8 @@ class BlockReader {
       const byte = this.peek();
       this.#at++;
       value += (byte & 127) * factor;
-      if (value > integerMax) throw new Malformed("a header is too long");
+      // Zeros can continue an integer for ever, until the factor is no longer a finite number.
+      if (value > integerMax || factor > integerMax) throw new Malformed("a header is too long");
       if (byte < 128) return value;
     }
   }

@@ -4,7 +4,7 @@
  */
 import type { ByteStream } from "../ports/streams.ts";
 import { type Bytes, concat } from "../types/bytes.ts";
-import { allocateSendBuffer, copyBytes, readUint16 } from "./packets.ts";
+import { allocateSendBuffer, readUint16 } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */
 export interface FrameReader {
@@ -14,13 +14,25 @@ export interface FrameReader {
 
 /** Returns the next message, or undefined at the end of the stream. */
 export async function readFrame(reader: FrameReader): Promise<Bytes | undefined> {
-  for (;;) {
-    const message = takeFrame(reader);
-    if (message !== undefined) return copyBytes(message);
+  while (reader.held.length < 2) {
     const chunk = await reader.stream.read();
     if (chunk === undefined) return undefined;
     reader.held = reader.held.length === 0 ? chunk : concat([reader.held, chunk]);
   }
+
+  // Each byte is copied once, however small the chunks are.
+  const message = new Uint8Array(readUint16(reader.held, 0));
+  let filled = 0;
+  let chunk: Bytes | undefined = reader.held.subarray(2);
+  while (chunk !== undefined) {
+    const part = chunk.subarray(0, message.length - filled);
+    message.set(part, filled);
+    filled += part.length;
+    reader.held = chunk.subarray(part.length);
+    if (filled === message.length) return message;
+    chunk = await reader.stream.read();
+  }
+  return undefined;
 }
 
 /** Returns a view of the next message, if all of it has been read already. */

@@ -26,7 +26,7 @@ type RecordData =
   | { readonly kind: "txt"; readonly strings: readonly string[] };
 
 /** A record has type, class, TTL and length after its owner. */
-const recordHeadBytes = 10;
+export const recordHeadBytes = 10;
 /** The labels and pointers of one name. */
 const namePartsMax = 128;
 const questionsMax = 256;
@@ -91,8 +91,11 @@ function stringsIn(data: Bytes): readonly string[] {
   return strings;
 }
 
-/** A name ends with an empty label, or with a pointer to the rest of it. */
-function nameAt(bytes: Bytes, from: number): { readonly name: string; readonly end: number } | undefined {
+/**
+ * Reads a name, which ends with an empty label, or with a pointer to the rest of it. Undefined if
+ * it is truncated or too long, or has too many pointers.
+ */
+export function nameAt(bytes: Bytes, from: number): { readonly name: string; readonly end: number } | undefined {
   const dotted: number[] = [];
   let end: number | undefined;
   for (let at = from, parts = 0; parts < namePartsMax && at < bytes.length && dotted.length < nameBytesMax; parts++) {

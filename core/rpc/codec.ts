@@ -84,7 +84,7 @@ export async function readRequest(
   try {
     const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...limits });
     if (args === undefined) throw new Malformed("connection ended after a request's header");
-    return { sequence, method, args: fromWireArgs(method, args) };
+    return { sequence, method, args: fromWireArgs(method, args, { valuesMax: requestValuesMax }) };
   } catch (error) {
     if (error instanceof Malformed) return { sequence, method, args: null, decodeError: error };
     throw error;

@@ -6,7 +6,16 @@
  * with the kind as `EntryKind`. Replies are forwarded unread, so their methods pack them.
  */
 import { Fields } from "../codec/fields.ts";
-import { decodeFirst, type Encodable, Encoded, encodePieces, isMap, Malformed, type Value } from "../codec/msgpack.ts";
+import {
+  type DecodeLimits,
+  decodeFirst,
+  type Encodable,
+  Encoded,
+  encodePieces,
+  isMap,
+  Malformed,
+  type Value,
+} from "../codec/msgpack.ts";
 import type { Bytes } from "../types/bytes.ts";
 
 const packedMethods: ReadonlySet<string> = new Set(["ConfigEntry.Apply", "ConfigEntry.Delete"]);
@@ -24,14 +33,17 @@ export function packValues(...values: readonly Encodable[]): Encoded {
 /** Reads the packed values one by one. Throws `Malformed`. */
 export class Unpacker {
   #rest: Bytes;
+  readonly #limits: DecodeLimits;
 
-  constructor(value: Value) {
+  /** `limits` apply to each value. */
+  constructor(value: Value, limits: DecodeLimits = {}) {
     if (!(value instanceof Uint8Array)) throw new Malformed("malformed RPC body: expected a binary-encoded value");
     this.#rest = value;
+    this.#limits = limits;
   }
 
   next(): Value {
-    const { value, end } = decodeFirst(this.#rest, 0);
+    const { value, end } = decodeFirst(this.#rest, 0, this.#limits);
     this.#rest = this.#rest.subarray(end);
     return value;
   }
@@ -45,15 +57,15 @@ export function toWireArgs(method: string, args: Encodable): Encodable {
 }
 
 /** The reverse of {@link toWireArgs}. Throws `Malformed`. */
-export function fromWireArgs(method: string, args: Value): Value {
-  return packedMethods.has(method) ? unpackArgs(args) : args;
+export function fromWireArgs(method: string, args: Value, limits?: DecodeLimits): Value {
+  return packedMethods.has(method) ? unpackArgs(args, limits) : args;
 }
 
 /** Throws `Malformed`. */
-export function unpackArgs(args: Value): Value {
+export function unpackArgs(args: Value, limits?: DecodeLimits): Value {
   if (args instanceof Uint8Array && args.length > packedArgsBytesMax)
     throw new Malformed(`a config entry is larger than ${packedArgsBytesMax} bytes`);
-  const values = new Unpacker(args);
+  const values = new Unpacker(args, limits);
   const kind = values.next();
   return new Map(new Fields(values.next()).map).set("EntryKind", kind);
 }

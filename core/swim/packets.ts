@@ -141,8 +141,12 @@ class PacketDecoder {
     if (content[0] === messageType.compound) {
       for (const part of compoundParts(content, this.errors)) this.unwrap(part, depth + 1);
     } else if (content[0] === messageType.compress) {
-      const plain = finish(decompressPayload(new Fields(decode(content.subarray(1), messageDecodeLimits)), this.#bytesLeft));
-      this.#bytesLeft -= plain.length;
+      const fields = new Fields(decode(content.subarray(1), messageDecodeLimits));
+      const bytesMax = this.#bytesLeft;
+      // A layer that fails may have unpacked that much. So it leaves nothing for later ones.
+      this.#bytesLeft = 0;
+      const plain = finish(decompressPayload(fields, bytesMax));
+      this.#bytesLeft = bytesMax - plain.length;
       this.unwrap(plain, depth + 1);
     } else this.#take(decodeMessage(content));
   }

@@ -2,12 +2,15 @@
  * Decodes DNS messages. In this plugin, only this file uses the package `dns-packet`.
  *
  * The header and the question of a query are decoded by hand, because this must be fast, and
- * because an answer must repeat the name exactly as it was sent. `dns-packet` decodes everything
- * after the question, and the answers of recursors. Malformed messages are ignored or refused in
- * the same cases as in Consul 1.8, which uses miekg/dns.
+ * because an answer must repeat the name exactly as it was sent. Records are found by hand, too,
+ * because `dns-packet` does not limit its work: it follows any number of compression pointers, and
+ * makes a string for each bit of an NSEC record. It decodes only those records of a recursor's
+ * answer that are needed. Malformed messages are ignored or refused as in Consul 1.8, which uses
+ * miekg/dns, except that the content of unused records is not checked.
  */
 import dnsPacket from "dns-packet";
 import { copyBytes, headerBytes, readUint16 } from "../../core/dns/packets.ts";
+import { nameAt, recordHeadBytes } from "../../core/dns/read-message.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type Bytes, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
@@ -138,41 +141,29 @@ function readEdns(packet: Bytes, from: number): Edns | undefined | "malformed" {
   if (from === packet.length) return undefined;
   const additionals = readUint16(packet, 10);
   const counts = readUint16(packet, 6) + readUint16(packet, 8) + additionals;
-  if (counts === 0) return undefined;
-  // The common case is handled without `dns-packet`: one OPT record and nothing else.
-  if (
-    counts === 1 &&
-    additionals === 1 &&
-    from + 11 <= packet.length &&
-    packet[from] === 0 &&
-    readUint16(packet, from + 1) === recordTypes.OPT
-  ) {
-    const options = from + 11;
-    const end = options + readUint16(packet, from + 9);
-    return end > packet.length ? "malformed" : readOptions(packet, readUint16(packet, from + 3), options, end);
-  }
-  const buffer = asBuffer(packet);
   let edns: Edns | undefined;
   let at = from;
-  try {
-    for (let left = counts; left > 0 && at < packet.length; left--) {
-      const { udpPayloadSize } = codec.answer.decode(buffer, at);
-      const end = at + codec.answer.decode.bytes;
-      if (end > packet.length) return "malformed";
-      if (udpPayloadSize !== undefined) {
-        // The owner of an OPT record is the root name, normally a single zero byte. A compression
-        // pointer to it is legal but rare. In that case the client-subnet option is not read.
-        const found =
-          packet[at] === 0 ? readOptions(packet, udpPayloadSize, at + 11, end) : { size: udpPayloadSize, subnet: undefined };
-        if (found === "malformed") return found;
-        if (left <= additionals) edns = found;
-      }
-      at = end;
+  for (let left = counts; left > 0 && at < packet.length; left--) {
+    const record = recordAt(packet, at);
+    if (record === undefined) return "malformed";
+    if (record.type === recordTypes.OPT) {
+      // The size stands in place of the class.
+      const found = readOptions(packet, readUint16(packet, record.head + 2), record.head + recordHeadBytes, record.end);
+      if (found === "malformed") return found;
+      if (left <= additionals) edns = found;
     }
-  } catch {
-    return "malformed";
+    at = record.end;
   }
   return edns;
+}
+
+/** Finds the record at `at`. Its `head` follows its owner. Undefined if it is malformed. */
+function recordAt(packet: Bytes, at: number): { readonly type: number; readonly head: number; readonly end: number } | undefined {
+  // Most queries have an OPT record, whose owner is the root.
+  const head = packet[at] === 0 ? at + 1 : nameAt(packet, at)?.end;
+  if (head === undefined) return undefined;
+  const end = head + recordHeadBytes + readUint16(packet, head + 8);
+  return end > packet.length ? undefined : { type: readUint16(packet, head), head, end };
 }
 
 function readOptions(packet: Bytes, size: number, from: number, end: number): Edns | "malformed" {
@@ -205,19 +196,33 @@ function plausibleSubnet(option: Bytes): boolean {
   return addressBytes > 0 && source <= addressBytes * 8 && option.length - 4 <= addressBytes;
 }
 
+const upstreamTypes: ReadonlySet<number> = new Set([recordTypes.A, recordTypes.AAAA, recordTypes.CNAME, recordTypes.TXT]);
+/** Later records of an answer are left out. Each may have two names of 127 labels. */
+const upstreamRecordsMax = 1024;
+
 /**
  * Decodes the A, AAAA, CNAME and TXT records in the answer of a recursor. Returns undefined if the
  * packet is malformed or not an answer.
  */
 export function decodeUpstream(packet: Bytes): readonly DnsRecord[] | undefined {
   if (packet.length < headerBytes || ((packet[2] as number) & 0x80) === 0 || readUint16(packet, 4) !== 1) return undefined;
-  try {
-    const message = codec.decode(asBuffer(packet));
-    const answers = message.answers.map(upstreamRecord).filter((record) => record !== undefined);
-    return readLabels(packet, []) < 0 ? undefined : answers;
-  } catch {
-    return undefined;
+  const nameEnd = readLabels(packet, []);
+  let at = nameEnd + 4;
+  if (nameEnd < 0 || at > packet.length) return undefined;
+
+  const answers: LooseRecord[] = [];
+  for (let left = Math.min(readUint16(packet, 6), upstreamRecordsMax); left > 0; left--) {
+    const record = recordAt(packet, at);
+    if (record === undefined) return undefined;
+    if (record.type === recordTypes.CNAME && nameAt(packet, record.head + recordHeadBytes) === undefined) return undefined;
+    try {
+      if (upstreamTypes.has(record.type)) answers.push(codec.answer.decode(asBuffer(packet.subarray(0, record.end)), at));
+    } catch {
+      return undefined;
+    }
+    at = record.end;
   }
+  return answers.map(upstreamRecord).filter((record) => record !== undefined);
 }
 
 function upstreamRecord(record: LooseRecord): DnsRecord | undefined {
@@ -284,13 +289,11 @@ interface LooseRecord {
   readonly type: string;
   readonly ttl?: number;
   readonly data?: unknown;
-  readonly udpPayloadSize?: number;
 }
 
 /** The parts of dns-packet that are used here. Its published types do not include them. */
 interface Codec {
-  decode(bytes: Buffer): { readonly answers: readonly LooseRecord[] };
-  readonly answer: { readonly decode: { (bytes: Buffer, at: number): LooseRecord; readonly bytes: number } };
+  readonly answer: { decode(bytes: Buffer, at: number): LooseRecord };
   readonly question: { decode(bytes: Buffer): { readonly type: string } };
   record(type: string): { encode(data: object): Buffer };
   readonly txt: { encode(strings: readonly Buffer[]): Buffer };

@@ -5,11 +5,14 @@
  * coverage counts them. Unlike time, that does not depend on the machine's load. A block takes a
  * few nanoseconds.
  *
- * A call of a built-in such as `indexOf`, `sort` or `RegExp.exec` counts nothing, however long it
- * takes. So also measure the CPU time of a new parser once, at growing sizes.
+ * Copies of bytes count, too (copies.ts). A call of another built-in, such as `indexOf`, `sort` or
+ * `RegExp.exec`, counts nothing, however long it takes. So also measure the CPU time of a new
+ * parser once, at growing sizes.
  */
 import { Session } from "node:inspector/promises";
+import { Malformed } from "../../core/codec/msgpack.ts";
 import { AgentError } from "../../core/types/errors.ts";
+import { countCopiedBytes } from "./copies.ts";
 import { assert } from "./harness.ts";
 import { fc } from "./property.ts";
 
@@ -19,14 +22,17 @@ await session.post("Profiler.enable");
 // V8 counts blocks only in functions that are first called, and so compiled, after this.
 await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
 
+/** Copying so many bytes into new memory takes about as long as a block. */
+const copiedBytesPerBlock = 16;
+
 /** Returns the blocks that run until `act` has settled, in our code and in libraries. */
 export async function countWork(act: () => unknown): Promise<number> {
   // Reading the counters resets them.
   await session.post("Profiler.takePreciseCoverage");
-  await act();
+  const copiedBytes = await countCopiedBytes(act);
   const { result } = await session.post("Profiler.takePreciseCoverage");
 
-  let blocks = 0;
+  let blocks = Math.floor(copiedBytes / copiedBytesPerBlock);
   for (const { url, functions } of result) {
     if (!url.startsWith("file:")) continue;
     for (const { ranges } of functions) for (const { count } of ranges) blocks += count;
@@ -38,7 +44,7 @@ export interface BoundedWork<Input> {
   readonly inputs: fc.Arbitrary<Input>;
   /** Inputs that are always tried. */
   readonly examples?: readonly Input[];
-  /** May refuse the input with an `AgentError`. Other errors, such as a stack overflow, fail. */
+  /** May refuse with `AgentError` or `Malformed`. Others, such as a stack overflow, fail. */
   readonly run: (input: Input) => unknown;
   /** The most blocks for an input of this length. */
   readonly workMax: (length: number) => number;
@@ -53,7 +59,7 @@ export async function assertBoundedWork<Input extends string | Uint8Array>(optio
     try {
       await run(input);
     } catch (error) {
-      if (!(error instanceof AgentError)) throw error;
+      if (!(error instanceof AgentError || error instanceof Malformed)) throw error;
     }
   };
   const isBounded = fc.asyncProperty(inputs, async (input) => {
@@ -80,12 +86,14 @@ function abbreviate(input: string | Uint8Array): string {
   return JSON.stringify(short.slice(0, 2000));
 }
 
-/** The parts of a language. For a binary format, write bytes as Latin-1 and convert the result. */
+/** The parts of a language. For a binary format, write bytes as Latin-1 and use {@link bytesOf}. */
 export interface Grammar {
   /** Texts that stand alone. Include some malformed ones. */
   readonly atoms: readonly string[];
   /** Pairs that enclose a text, such as `["(", ")"]` or `["not ", ""]`. */
   readonly wrappers: readonly (readonly [string, string])[];
+  /** Like `wrappers`, where the result depends on the content, such as a length before it. */
+  readonly containers?: readonly ((content: string) => string)[];
   /** Texts that stand between two others, such as "," or "". */
   readonly separators: readonly string[];
   readonly lengthMax: number;
@@ -95,7 +103,7 @@ export interface Grammar {
  * Generates texts in which parts are joined, enclosed, repeated up to a million times, and nested
  * as deeply. Random characters would never find the inputs that multiply a parser's work.
  */
-export function textsOf({ atoms, wrappers, separators, lengthMax }: Grammar): fc.Arbitrary<string> {
+export function textsOf({ atoms, wrappers, containers = [], separators, lengthMax }: Grammar): fc.Arbitrary<string> {
   const separator = fc.constantFrom(...separators);
   const wrapper = fc.constantFrom(...wrappers);
   // Each order of magnitude is equally likely, so some counts stay just below a parser's limits.
@@ -117,7 +125,31 @@ export function textsOf({ atoms, wrappers, separators, lengthMax }: Grammar): fc
       const times = fitting(wanted, 0.9 * lengthMax - text.length, open.length + close.length);
       return open.repeat(times) + text + close.repeat(times);
     });
-    return fc.oneof(inner, joined, enclosed, repeated, nested);
+    if (containers.length === 0) return fc.oneof(inner, joined, enclosed, repeated, nested);
+
+    const contained = fc.tuple(fc.constantFrom(...containers), inner, fc.constantFrom(1, 1, 1, 2, 7, 30, 300));
+    const inContainers = contained.map(([contain, content, times]) => {
+      let text = content;
+      for (let level = 0; level < times && text.length < lengthMax; level++) text = contain(text);
+      return text;
+    });
+    return fc.oneof(inner, joined, enclosed, repeated, nested, { arbitrary: inContainers, weight: 2 });
   };
   return fc.noBias(textOfDepth(4)).map((text) => text.slice(0, lengthMax));
+}
+
+/** Like {@link textsOf}, for a grammar whose texts are bytes in Latin-1. */
+export function bytesOf(grammar: Grammar): fc.Arbitrary<Uint8Array> {
+  return textsOf(grammar).map((text) => new Uint8Array(Buffer.from(text, "latin1")));
+}
+
+/** Generates valid messages with a few bytes replaced, mostly by extreme lengths and types. */
+export function mutationsOf(messages: readonly Uint8Array[]): fc.Arbitrary<Uint8Array> {
+  const byte = fc.oneof(fc.constantFrom(0, 0x7f, 0x80, 0xc0, 0xdb, 0xdd, 0xdf, 0xff), fc.nat(255));
+  const changes = fc.array(fc.tuple(fc.noBias(fc.nat()), byte), { minLength: 1, maxLength: 4 });
+  return fc.tuple(fc.noBias(fc.constantFrom(...messages)), changes).map(([message, replaced]) => {
+    const mutated = new Uint8Array(message);
+    for (const [at, value] of replaced) mutated[at % mutated.length] = value;
+    return mutated;
+  });
 }

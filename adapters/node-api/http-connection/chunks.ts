@@ -1,5 +1,6 @@
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { token } from "./grammar.ts";
 
 /**
  * Most bytes that one body may have in extensions of its chunks and in its trailer. They are read
@@ -9,18 +10,22 @@ const asideBytesMax = 16_384;
 /** A size has at most this many digits. That is enough for 2^52 bytes, and safe for `number`. */
 const sizeDigitsMax = 13;
 
-const [tab, lineFeed, carriageReturn, space, semicolon] = [9, 10, 13, 32, 59];
+const [tab, lineFeed, carriageReturn, space, quote, colon, semicolon, backslash] = [9, 10, 13, 32, 34, 58, 59, 92];
 
 type ParserState =
   | "size"
   /** Blanks between the size and a semicolon. */
   | "blank"
   | "extension"
+  /** A quoted value in an extension, and the byte after a backslash in it. */
+  | "quoted"
+  | "escaped"
   | "size-end"
   | "data"
   | "data-end"
   | "data-end-2"
   | "trailer-line"
+  | "trailer-name"
   | "trailer-text"
   | "trailer-end"
   | "last-end"
@@ -32,7 +37,8 @@ type ParserState =
  *   3;extension CR LF  abc CR LF  0 CR LF  Trailer: field CR LF  CR LF
  *
  * Every line must end with CR LF. Some parsers take LF alone for the end of a line, and others do
- * not, which would let a client hide a request in an extension.
+ * not, which would let a client hide a request in an extension. For the same reason, a line must
+ * not end within quotes, and each line of the trailer must be a field.
  */
 export class ChunkReader {
   #state: ParserState = "size";
@@ -74,7 +80,12 @@ export class ChunkReader {
         if (byte !== semicolon && byte !== space && byte !== tab) throw malformed();
         return byte === semicolon ? "extension" : this.#aside("blank");
       case "extension":
-        return this.#afterText(byte, "extension", "size-end");
+        return this.#afterText(byte, byte === quote ? "quoted" : "extension", "size-end");
+      case "quoted":
+        if (byte === quote) return this.#aside("extension");
+        return this.#afterVisible(byte, byte === backslash ? "escaped" : "quoted");
+      case "escaped":
+        return this.#afterVisible(byte, "quoted");
       case "size-end":
         this.#digits = 0;
         return expect(byte, lineFeed, this.#size > 0 ? "data" : "trailer-line");
@@ -83,7 +94,9 @@ export class ChunkReader {
       case "data-end-2":
         return expect(byte, lineFeed, "size");
       case "trailer-line":
-        return this.#afterText(byte, "trailer-text", "last-end");
+        return byte === carriageReturn ? "last-end" : this.#afterName(byte);
+      case "trailer-name":
+        return byte === colon ? this.#aside("trailer-text") : this.#afterName(byte);
       case "trailer-text":
         return this.#afterText(byte, "trailer-text", "trailer-end");
       case "trailer-end":
@@ -110,9 +123,17 @@ export class ChunkReader {
 
   /** A text that means nothing here goes on up to CR. */
   #afterText(byte: number, here: ParserState, end: ParserState): ParserState {
-    if (byte === carriageReturn) return end;
+    return byte === carriageReturn ? end : this.#afterVisible(byte, here);
+  }
+
+  #afterVisible(byte: number, next: ParserState): ParserState {
     if ((byte < space && byte !== tab) || byte === 127) throw malformed();
-    return this.#aside(here);
+    return this.#aside(next);
+  }
+
+  #afterName(byte: number): ParserState {
+    if (!token.test(String.fromCharCode(byte))) throw malformed();
+    return this.#aside("trailer-name");
   }
 
   #aside(here: ParserState): ParserState {

@@ -36,7 +36,7 @@ const carriageReturn = 13;
 const malformed = parseFailure(400);
 const unsupportedEncoding: ParseFailure = { ...parseFailure(501), body: "Unsupported transfer encoding" };
 
-const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
+export const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
 /** The beginning of a request line: a method, or a part of one. */
 const lineBegins = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+(?: |$)/;
 const fieldValue = /^[\t\x20-\x7e\x80-\xff]*$/;

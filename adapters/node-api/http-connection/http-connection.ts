@@ -349,9 +349,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     }
     const body = new RequestBody(head, this.#client.account, this);
     this.#body = body;
-    const begun = Buffer.from(unread.subarray(length));
-    this.#forgetUnread();
-    this.#unread = this.#takeBody(body, begun);
+    this.#consume(length);
+    this.#unread = this.#takeBody(body, this.#unread);
     return body;
   }
 

@@ -9,6 +9,7 @@
  * no listener of node:http2 can catch. Deno 2.9 also loses a response that arrives with a GOAWAY.
  */
 import { decodeHeaders, encodeHeaders, type Header } from "../../codec/hpack.ts";
+import { ValueReader } from "../../codec/value-stream.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -59,7 +60,7 @@ export interface Http2Response {
 /** All methods reject if the connection ends, and if the peer does not speak HTTP/2. */
 export class Http2Connection {
   readonly #stream: ByteStream;
-  #unread: Bytes = emptyBytes;
+  readonly #reader = new ValueReader({ read: () => this.#receive() });
   #receivedBytes = 0;
 
   constructor(stream: ByteStream) {
@@ -131,16 +132,15 @@ export class Http2Connection {
   }
 
   async #take(length: number): Promise<Bytes> {
-    while (this.#unread.length < length) {
-      const chunk = await this.#stream.read();
-      if (chunk === undefined) throw http2Error("unexpected EOF");
-      this.#receivedBytes += chunk.length;
-      if (this.#receivedBytes > receivedBytesMax) throw http2Error("the server sent more data than a health check accepts");
-      this.#unread = concat([this.#unread, chunk]);
-    }
-    const taken = this.#unread.subarray(0, length);
-    this.#unread = this.#unread.subarray(length);
-    return taken;
+    if (!(await this.#reader.fill(length))) throw http2Error("unexpected EOF");
+    return this.#reader.take(length);
+  }
+
+  async #receive(): Promise<Bytes | undefined> {
+    const chunk = await this.#stream.read();
+    this.#receivedBytes += chunk?.length ?? 0;
+    if (this.#receivedBytes > receivedBytesMax) throw http2Error("the server sent more data than a health check accepts");
+    return chunk;
   }
 }
 

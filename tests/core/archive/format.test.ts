@@ -1,5 +1,5 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { type ArchiveMeta, decompressArchive, readArchive, writeArchive } from "../../../core/archive/format.ts";
+import { type ArchiveMeta, decompressArchive, parseMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
 import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
@@ -138,6 +138,12 @@ describe("an archive of a snapshot", () => {
       else assert.equal(error, `failed to read snapshot file: ${text}`);
     });
   }
+
+  it("parseMeta ignores an ID or an address that is not a string", () => {
+    const odd = { toString: 1 };
+    const { id, servers } = parseMeta(utf8(JSON.stringify({ ID: odd, Configuration: { Servers: [{ ID: odd, Address: odd }] } })));
+    assert.deepEqual({ id, servers }, { id: "", servers: [{ id: "", address: "", voter: false }] });
+  });
 
   it("readArchive returns Consul's error for a snapshot that is not a gzip file", async () => {
     const opened = (file: Bytes) =>

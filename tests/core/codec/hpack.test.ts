@@ -38,6 +38,9 @@ describe("HPACK", () => {
     fc.assert(fc.property(fc.array(header), (headers) => assert.deepEqual(decodeHeaders(encodeHeaders(headers)), headers)));
   });
 
+  it("HPACK decodeHeaders refuses an integer that goes on with zeros", () =>
+    assert.throws(() => decodeHeaders(fromHex(`3f${"80".repeat(200)}00`) as Bytes), { name: "Malformed" }));
+
   it("HPACK decodeHeaders throws Malformed for invalid blocks", () => {
     for (const block of ["80", "ff", "be", "0001", "7fffffffffff", "0083ffffff", "00811e00", "0084ffffffff00"])
       assert.throws(() => decodeHeaders(fromHex(block) as Bytes), { name: "Malformed" }, block);

@@ -6,7 +6,9 @@ import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
 import { finish } from "../../../core/types/steps.ts";
+import { countCopiedBytes } from "../../support/copies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { fromLatin1, gossipCompound, gossipCompressed, oversizedGossipParts } from "../../support/hostile-messages.ts";
 import { fc } from "../../support/property.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 
@@ -102,6 +104,19 @@ describe("gossip packets", () => {
       packet = packPacket(new Array<Bytes>(20).fill(packet), { checksum: false, compress: true, sealer });
     const { errors } = openPacket(packet, { sealer, verifyIncoming: true });
     assert.ok(errors.includes("compressed content is broken or too large"), errors.join());
+  });
+
+  it("openPacket counts a compression layer that is too large towards the limit of its datagram", async () => {
+    const options = { sealer: { crypto: platformCrypto, keyring: open }, verifyIncoming: true };
+    const packet = oversizedGossipParts();
+    const copied = await countCopiedBytes(() => openPacket(packet, options));
+    assert.ok(copied < 2 * 1024 * 1024, `${copied} bytes were copied`);
+  });
+
+  it("openPacket unpacks several compressed parts of one datagram", () => {
+    const packet = fromLatin1(gossipCompound(gossipCompressed(`\x08${"a".repeat(100_000)}`), 5));
+    const { messages } = openPacket(packet, { sealer: { crypto: platformCrypto, keyring: open }, verifyIncoming: true });
+    assert.equal(messages.length, 5);
   });
 
   it("openPacket never throws on random bytes in any layer of a gossip packet", () => {

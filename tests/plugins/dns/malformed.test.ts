@@ -6,7 +6,9 @@
 import dnsPacket from "dns-packet";
 import { concat, fromHex, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { decodeUpstream } from "../../../plugins/dns/message.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { dnsHead, dnsPointerChains, dnsRecord, fromLatin1 } from "../../support/hostile-messages.ts";
 import { fc } from "../../support/property.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench, benchWith, encodeQuery, printReply, shortAnswer } from "./script.ts";
@@ -136,6 +138,7 @@ describe("the records after a DNS question", () => {
     ["another record instead of OPT", one, address, ""],
     ["another record before OPT", two, address + opt(v4), echoed],
     ["another record after OPT", two, opt(v4) + address, echoed],
+    ["a record whose content is not read", two, `00002f000100000000${sized("ff")}${opt()}`, opt()],
     ["an answer before OPT", "0001 0000 0001", address + opt(), opt()],
     ["an authority record before OPT", "0000 0001 0001", address + opt(), opt()],
     ["OPT in the answer section", "0001 0000 0000", opt(), ""],
@@ -162,6 +165,28 @@ describe("the records after a DNS question", () => {
       const reply = (await withCatalog().respond(packet, "udp")) as Uint8Array;
       assert.equal(reply[3] === 1 ? "FORMERR" : toHex(reply).split("00047f000001")[1], expected);
     });
+});
+
+describe("the answers of a recursor", () => {
+  it("decodeUpstream follows a chain of 100 compression pointers, but not one of 8,000", () => {
+    assert.equal(decodeUpstream(dnsPointerChains({ names: 2, pointers: 100 }))?.length, 2);
+    assert.equal(decodeUpstream(dnsPointerChains({ names: 2, pointers: 8000 })), undefined);
+  });
+
+  it("decodeUpstream refuses a long chain of compression pointers as the target of a CNAME", () => {
+    const withTarget = (pointers: number) => {
+      const message = Buffer.from(dnsPointerChains({ names: 1, pointers }));
+      const lastPointer = message.subarray(-16, -14).toString("latin1");
+      return concat([message.subarray(0, -16), fromLatin1(dnsRecord("\0", 5, lastPointer))]);
+    };
+    assert.equal(decodeUpstream(withTarget(100))?.length, 1);
+    assert.equal(decodeUpstream(withTarget(8000)), undefined);
+  });
+
+  it("decodeUpstream returns only the first 1,024 records of an answer", () => {
+    const message = dnsHead(0x8180, { answers: 2000 }) + dnsRecord("\0", 1, "\x0a\0\0\x01").repeat(2000);
+    assert.equal(decodeUpstream(fromLatin1(message))?.length, 1024);
+  });
 });
 
 describe("the limits of DNS names", () => {

@@ -1,0 +1,19 @@
+import { encodeAll } from "../../../core/codec/msgpack.ts";
+import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import { readRequest } from "../../../core/rpc/codec.ts";
+import { toWireArgs } from "../../../core/rpc/packed.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+async function errorForRoutes(count: number): Promise<string | undefined> {
+  const method = "ConfigEntry.Apply";
+  const args = toWireArgs(method, { Entry: { Routes: new Array(count).fill(null) } });
+  const request = await readRequest(new ValueReader(sourceFromBytes(encodeAll({ ServiceMethod: method }, args))));
+  return request?.decodeError?.message;
+}
+
+describe("config entries in RPC requests", () => {
+  it("readRequest allows a packed config entry no more values than any other request", async () => {
+    assert.equal(await errorForRoutes(260_000), undefined);
+    assert.equal(await errorForRoutes(270_000), "msgpack message has too many values");
+  });
+});
