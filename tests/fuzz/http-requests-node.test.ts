@@ -135,7 +135,7 @@ const field = fc
   .tuple(token, fc.constantFrom("", " ", "\t "), fc.constantFrom("", "a", "a b ", "a:\t\xe9", '"'))
   .map(([name, blank, value]) => `${name}:${blank}${value}\r\n`);
 const fields = fc.array(field, { maxLength: 2 }).map((lines) => lines.join(""));
-const content = fc.constantFrom("a", "\r\n", "0\r\n\r\na", "\0\xff".repeat(9), "GET /smuggled HTTP/1.1\r\nHost: ab\r\n\r\n");
+const content = fc.constantFrom("a", "\r\n", "0\r\n\r\na", "\0\xff".repeat(9), "GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\na");
 const extension = fc.constantFrom("", "", ";a", ";a=b;c", ';a="b;\\" c"');
 const chunk = fc
   .tuple(fc.constantFrom("", "0"), content, extension)
