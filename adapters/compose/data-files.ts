@@ -53,7 +53,10 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
 
     async isForeign(path: string): Promise<boolean> {
       const self = isGranted({ name: "sys", kind: "uid" }) ? process.getuid?.() : undefined;
-      return self !== undefined && (await fs().promises.stat(path)).uid !== self;
+      if (self === undefined) return false;
+      // Another user's link to a file of root's must not pass as root's own.
+      const [name, target] = [await fs().promises.lstat(path), await fs().promises.stat(path)];
+      return target.uid !== self || (name.uid !== self && name.uid !== 0);
     },
 
     async isMountPoint(path: string): Promise<boolean> {
@@ -75,8 +78,10 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       const log = new WalLog({ path, sectorBytes: defaultSectorBytes, ...unused });
       const names = await host.readDirectory(path);
       const { segments } = WalLog.sort(names);
-      if (names.includes(durableMarkFileName)) log.readMark(await host.readFile(join(path, durableMarkFileName)));
-      for (const name of segments) log.read(name, await host.readFile(join(path, name)), name === segments.at(-1));
+      if (names.includes(durableMarkFileName))
+        log.readMark(await host.readFile(join(path, durableMarkFileName), { checksLinks: true }));
+      for (const name of segments)
+        log.read(name, await host.readFile(join(path, name), { checksLinks: true }), name === segments.at(-1));
       const entries = log.open().entries.filter(({ index }) => index > after);
       return entries.map(({ index, term, type, data }) => ({
         index,

@@ -357,7 +357,16 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
 async function writePidFile(host: Host, path: string): Promise<void> {
   const content = utf8(`${host.pid}\n`);
   if (await host.isLink(path)) await host.removeFile(path);
-  return (await host.stat(path)) === undefined ? host.createFile(path, content, 0o644) : host.writeFile(path, content);
+  const found = await host.stat(path);
+  if (found === undefined) return host.createFile(path, content, 0o644);
+  try {
+    await host.writeFile(path, content);
+  } catch (error) {
+    if (found.kind !== "file") throw error;
+    // An agent that ran as another user has left the file behind.
+    await host.removeFile(path).catch(() => Promise.reject(error));
+    await host.createFile(path, content, 0o644);
+  }
 }
 
 /** Severities of syslog by the level that a line names. Consul 1.8 gives every line 5. */

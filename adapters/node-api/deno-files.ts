@@ -5,6 +5,7 @@
 import type { promises } from "node:fs";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { lazyBuiltin } from "./builtin.ts";
+import { reopeningPath } from "./safe-path.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
@@ -37,7 +38,7 @@ export function withBackgroundWrites(deno: DenoFiles, open: Open): Open {
     if (typeof flags !== "number" || (flags & (constants.O_WRONLY | constants.O_RDWR)) === 0) return handle;
     // Without a free descriptor, a write on the main thread is better than none.
     const file = await deno
-      .open(String(path), { write: true, append: (flags & constants.O_APPEND) !== 0 })
+      .open(reopeningPath(handle.fd, String(path)), { write: true, append: (flags & constants.O_APPEND) !== 0 })
       .catch(() => undefined);
     if (file === undefined) return handle;
     const closeHandle = handle.close.bind(handle);

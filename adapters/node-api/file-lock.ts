@@ -10,6 +10,7 @@ import { type DenoFile, denoFiles } from "./deno-files.ts";
 import { type FileHandle, type FileSystem, openRegularFile, windowsLockFlag } from "./file-system.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
+import { reopeningPath } from "./safe-path.ts";
 
 /** The values of LOCK_SH and LOCK_EX with LOCK_NB, and of EWOULDBLOCK on Linux. */
 const flockOperations = { shared: 1 | 4, exclusive: 2 | 4 } as const;
@@ -66,7 +67,7 @@ export async function tryLockFile(
     await Promise.allSettled([(async () => denoFile?.close())(), file.close()]);
   };
   try {
-    denoFile = await denoFiles?.open(path, { write: true, append: false });
+    denoFile = await denoFiles?.open(reopeningPath(file.fd, path), { write: true, append: false });
     if (lockFlag !== undefined || (await (denoFile?.tryLock(true) ?? tryFlock(file.fd, "exclusive")))) return { close };
   } catch (cause) {
     await close();

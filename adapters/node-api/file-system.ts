@@ -11,18 +11,30 @@ import { withFullSync } from "./full-sync.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
+import { withSafeName, withSafeOpen, withSafeTarget } from "./safe-path.ts";
 
 export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "statfs" | "unlink"> & {
-  readonly readSmall: typeof readSmall;
+  readonly readSmall: (path: string, bytesMax: number) => Promise<Bytes>;
 };
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 
+/** With these calls, another user cannot redirect root: see safe-path.ts. */
 export const nodeFileSystem: FileSystem = {
-  ...fs,
-  readSmall,
-  ...(denoFiles && { open: withBackgroundWrites(denoFiles, fs.open) }),
-  ...(process.platform === "darwin" && "Bun" in globalThis && { open: withFullSync(fs.open) }),
+  mkdir: ((path: string, options) => withSafeName(path, (safe) => fs.mkdir(safe, options))) as FileSystem["mkdir"],
+  open: withSafeOpen(openForRuntime()),
+  readdir: ((path: string, options: { withFileTypes: true }) =>
+    withSafeTarget(path, (safe) => fs.readdir(safe, options))) as FileSystem["readdir"],
+  readSmall: (path, bytesMax) => withSafeTarget(path, (safe) => readSmall(safe, bytesMax, path), { blocks: true }),
+  rename: (from, to) =>
+    withSafeName(String(from), (safeFrom) => withSafeName(String(to), (safeTo) => fs.rename(safeFrom, safeTo))),
+  statfs: fs.statfs,
+  unlink: (path) => withSafeName(String(path), (safe) => fs.unlink(safe)),
 };
+
+function openForRuntime(): FileSystem["open"] {
+  if (denoFiles !== undefined) return withBackgroundWrites(denoFiles, fs.open);
+  return process.platform === "darwin" && "Bun" in globalThis ? withFullSync(fs.open) : fs.open;
+}
 
 const isWindows = process.platform === "win32";
 /** Windows flushes only through a handle that may write. Other systems refuse to open one. */
@@ -128,14 +140,14 @@ function requirePlainFile(stat: Stats, path: string): void {
  * when it starts, two for each service, and handing the calls to other threads would cost several
  * times as much as the calls themselves.
  */
-async function readSmall(path: string, bytesMax: number): Promise<Bytes> {
+async function readSmall(path: string, bytesMax: number, shownPath: string): Promise<Bytes> {
   const descriptor = openSync(path, openFlags.read | (constants.O_NONBLOCK ?? 0));
   try {
     const stat = fstatSync(descriptor);
-    requirePlainFile(stat, path);
+    requirePlainFile(stat, shownPath);
     const { size } = stat;
     if (size > bytesMax)
-      throw new AgentError("too-large", { message: `Cannot read ${path}: ${size} bytes exceed the limit of ${bytesMax}` });
+      throw new AgentError("too-large", { message: `Cannot read ${shownPath}: ${size} bytes exceed the limit of ${bytesMax}` });
     const bytes = new Uint8Array(size);
     for (let done = 0; done < size; ) {
       const bytesRead = readSync(descriptor, bytes, done, size - done, done);

@@ -13,6 +13,7 @@ import { createInterfaceListers } from "./interfaces.ts";
 import { type OutputDescriptor, type OutputSinkOptions, openOutputSink } from "./output-sink.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
+import { withSafeName, withSafeOpen, withSafeTarget } from "./safe-path.ts";
 import { monotonicMicros, sendToSocket } from "./unix-datagrams.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
@@ -44,20 +45,21 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     memory: createMemoryGauge(),
 
     ...systemFacilities(clock),
-    readFile: (path) => inGoWords("open", path, async () => plain(await fs().promises.readFile(path))),
+    readFile: (path, { checksLinks = false } = {}) =>
+      inGoWords("open", path, () => (checksLinks ? withSafeTarget(path, readFile) : readFile(path))),
     readPieces: (path) => readPieces(path, inGoWords),
     writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),
     createFile: (path, content, mode) => writeFile(path, content, { flag: "wx", mode }, inGoWords),
     isLink: (path) => inGoWords("lstat", path, () => isLink(path)),
-    removeFile: (path) => inGoWords("remove", path, () => fs().promises.unlink(path)),
+    removeFile: (path) => inGoWords("remove", path, () => withSafeName(path, (safe) => fs().promises.unlink(safe))),
     renameFile: (from, to) =>
       inGoWords("rename", from, () => rename(from, to)).then(() => inGoWords("sync", to, () => syncName(to))),
     stat: (path) => inGoWords("stat", path, () => stat(path)),
     readDirectory: (path) => inGoWords("open", path, async () => sortedByBytes(await fs().promises.readdir(path))),
     makeDirectory: (path) =>
       inGoWords("mkdir", path, async () => {
-        const { makeMissingDirectories } = await import("./file-system.ts");
-        const first = await makeMissingDirectories(fs().promises, path);
+        const { makeMissingDirectories, nodeFileSystem } = await import("./file-system.ts");
+        const first = await makeMissingDirectories(nodeFileSystem, path);
         if (first === undefined) return;
         for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
         await syncName(first);
@@ -219,10 +221,18 @@ async function isLink(path: string): Promise<boolean> {
   }
 }
 
+function open(path: string, flags: string, mode?: number) {
+  return withSafeOpen(fs().promises.open)(path, flags, mode);
+}
+
+async function readFile(path: string): Promise<Bytes> {
+  return plain(await fs().promises.readFile(path));
+}
+
 const filePieceBytes = 256 * 1024;
 
 async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGenerator<Bytes> {
-  const file = await opening("open", path, () => fs().promises.open(path, "r"));
+  const file = await opening("open", path, () => open(path, "r"));
   try {
     for (;;) {
       const piece = new Uint8Array(filePieceBytes);
@@ -236,11 +246,15 @@ async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGen
 }
 
 async function appendFile(path: string, content: Bytes): Promise<void> {
-  const append = (): Promise<void> => fs().promises.appendFile(path, content, { mode: 0o600 });
-  if (denoFiles === undefined) return append();
+  const append = async (): Promise<void> => {
+    const file = await open(path, "a", 0o600);
+    await file.writeFile(content).finally(() => file.close());
+  };
+  const deno = denoFiles;
+  if (deno === undefined) return append();
   // Deno's own call would set the mode of an existing file, too. So it must not create one.
   try {
-    await denoFiles.writeFile(path, content, { append: true, create: false });
+    await withSafeTarget(path, (safe) => deno.writeFile(safe, content, { append: true, create: false }));
   } catch (error) {
     if (errnoOf(error) !== "ENOENT") throw error;
     await append();
@@ -253,7 +267,7 @@ async function writeFile(
   { flag, mode }: { readonly flag: "w" | "wx"; readonly mode: number | undefined },
   opening: typeof wordedLikeGo,
 ): Promise<void> {
-  const file = await opening("open", path, () => fs().promises.open(path, flag, mode));
+  const file = await opening("open", path, () => open(path, flag, mode));
   try {
     for await (const piece of piecesOf(content))
       for (let at = 0; at < piece.length; )
@@ -268,11 +282,10 @@ async function writeFile(
  * one.
  */
 async function rename(from: string, to: string): Promise<void> {
-  if ((await stat(from))?.kind !== "directory") {
-    const { nodeFileSystem, withFileHandle } = await import("./file-system.ts");
+  const { nodeFileSystem, withFileHandle } = await import("./file-system.ts");
+  if ((await stat(from))?.kind !== "directory")
     await withFileHandle(await nodeFileSystem.open(from, "r+"), (file) => file.sync());
-  }
-  await fs().promises.rename(from, to);
+  await nodeFileSystem.rename(from, to);
 }
 
 /** Makes a new name survive a power failure, unless this process may not read its directory. */

@@ -1,9 +1,10 @@
-import type { Server, Socket } from "node:net";
+import type { ListenOptions, Server, Socket } from "node:net";
 import type { UnixSocketPermissions } from "../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { connectionErrorCode, socketErrorText } from "./go-errors.ts";
 import { requireNetPermission } from "./permissions.ts";
+import { openSafeName } from "./safe-path.ts";
 
 /** An address, or the path of a Unix socket and who may use it. */
 export type ListenTarget = Address | { readonly path: string; readonly access?: UnixSocketPermissions | undefined };
@@ -28,24 +29,41 @@ export const openListener: OpenListener = async (at, make, accept) => {
 
 export async function listen(server: Server, at: ListenTarget): Promise<void> {
   if ("port" in at) requireNetPermission(at);
-  await bind(server, at);
-  if (!("path" in at) || at.access === undefined) return;
+  if (!("path" in at)) return bind(server, at, { host: at.host, port: at.port, exclusive: true });
+  await bindToPath(server, at);
+  if (at.access === undefined) return;
   const { setSocketAccess } = await import("./socket-access.ts");
   await setSocketAccess(at.path, at.access).catch((error: unknown) => closeServer(server).then(() => Promise.reject(error)));
 }
 
-function bind(server: Server, at: ListenTarget): Promise<void> {
+/** The path that each server was asked to listen at. It may know its socket by another one. */
+const socketPaths = new WeakMap<Server, string>();
+
+async function bindToPath(server: Server, at: { readonly path: string }): Promise<void> {
+  // A name in Linux's abstract namespace is not a file.
+  if (at.path.startsWith("\0")) return bind(server, at, { path: at.path });
+  const name = await openSafeName(at.path).catch((error: unknown) => Promise.reject(bindFailed(at, error)));
+  try {
+    await bind(server, at, { path: name.path });
+  } catch (error) {
+    await name.close();
+    throw error;
+  }
+  socketPaths.set(server, at.path);
+  // The runtime removes the socket by that path when the server closes.
+  server.once("close", name.close);
+}
+
+function bindFailed(at: ListenTarget, cause: unknown): AgentError {
   const described = "path" in at ? `listen unix ${at.path}` : `listen tcp ${formatAddress(at)}`;
+  return new AgentError(connectionErrorCode(cause), { message: `${described}: bind: ${socketErrorText(cause, at)}`, cause });
+}
+
+function bind(server: Server, at: ListenTarget, options: ListenOptions): Promise<void> {
   return new Promise((resolve, reject) => {
-    const refuse = (error: Error): void =>
-      reject(
-        new AgentError(connectionErrorCode(error), {
-          message: `${described}: bind: ${socketErrorText(error, at)}`,
-          cause: error,
-        }),
-      );
+    const refuse = (error: Error): void => reject(bindFailed(at, error));
     server.once("error", refuse);
-    server.listen("path" in at ? { path: at.path } : { host: at.host, port: at.port, exclusive: true }, () => {
+    server.listen(options, () => {
       server.off("error", refuse);
       // Any later error concerns a single accept (no file descriptor was left, for example). The
       // listener continues.
@@ -56,7 +74,7 @@ function bind(server: Server, at: ListenTarget): Promise<void> {
 }
 
 export function listenTargetOf(server: Server): ListenTarget {
-  const bound = server.address();
+  const bound = socketPaths.get(server) ?? server.address();
   return bound === null || typeof bound === "string" ? { path: bound ?? "" } : { host: bound.address, port: bound.port };
 }
 

@@ -12,8 +12,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AgentError } from "../../core/types/errors.ts";
+import { nodeFileSystem } from "./file-system.ts";
 import { errnoOf, goErrorText } from "./go-errors.ts";
 import { ifReadable, requestPermission } from "./permissions.ts";
+import { withSafeName, withSafeSocket } from "./safe-path.ts";
 import { type Liveness, probeSocket } from "./stale-socket.ts";
 
 /** Longest path of a socket that works everywhere. Some runtimes silently truncate longer ones. */
@@ -69,15 +71,19 @@ async function listen(directory: string, shortPath: string): Promise<LivenessSoc
   const name = newName();
   const file = join(directory, name);
   // Some runtimes remove the file themselves.
-  const unlink = (): Promise<void> => fs.unlink(file).catch(() => undefined);
-  const listening = (deno === undefined || isWindows ? listenWithNodeApi : listenOnDeno)(join(shortPath, name));
+  const unlink = (): Promise<void> => nodeFileSystem.unlink(file).catch(() => undefined);
+  const listening = withSafeName(join(shortPath, name), deno === undefined || isWindows ? listenWithNodeApi : listenOnDeno);
   // A file system without sockets may have created a regular file instead.
   const stop = await listening.catch((error: unknown) => unlink().then(() => Promise.reject(error)));
   const close = (): Promise<void> => stop().then(unlink);
-  // Another user must be able to see that the socket is dead. The directory decides who gets to it.
-  if (!isWindows) await fs.chmod(file, 0o666).catch(() => undefined);
+  if (!isWindows) await withSafeSocket(file, openToAllUsers).catch(() => undefined);
   else await fs.writeFile(file, "").catch((error: unknown) => close().then(() => Promise.reject(error)));
   return { name, close };
+}
+
+/** Another user must be able to see that the socket is dead. The directory decides who gets to it. */
+async function openToAllUsers(path: string, isReplaceable: boolean): Promise<void> {
+  if (!isReplaceable) await fs.chmod(path, 0o666);
 }
 
 /** Resolves with a function that stops listening. */
@@ -109,7 +115,7 @@ async function shortPathTo(directory: string): Promise<{ readonly path: string; 
   if (fits(directory)) return { path: directory, close: async () => {} };
   // A container often has no temporary folder that it can write.
   if (ifReadable("/proc/self/fd", existsSync) === true) {
-    const handle = await fs.open(directory, "r");
+    const handle = await nodeFileSystem.open(directory, "r");
     return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
   }
   try {

@@ -2,6 +2,7 @@ import { chmod, chown, readFile } from "node:fs/promises";
 import type { UnixSocketPermissions } from "../../core/ports/http.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { goErrorText } from "./go-errors.ts";
+import { withSafeSocket } from "./safe-path.ts";
 
 /** Gives the file of a Unix socket its owner, its group and its mode. Rejects in Consul's words. */
 export async function setSocketAccess(path: string, { user, group, mode }: UnixSocketPermissions): Promise<void> {
@@ -12,9 +13,9 @@ export async function setSocketAccess(path: string, { user, group, mode }: UnixS
       const gid = group === "" ? -1 : await idOf(group, "/etc/group");
       if (uid === undefined) throw refused(`failed to look up user ${user}: user: unknown user ${user}`);
       if (gid === undefined) throw refused(`invalid group specified: ${group}`);
-      await chown(path, uid, gid);
+      await withSafeSocket(path, (safe) => chown(safe, uid, gid));
     }
-    if (mode !== "") await chmod(path, Number.parseInt(mode, 8));
+    if (mode !== "") await withSafeSocket(path, (safe) => chmod(safe, Number.parseInt(mode, 8)));
   } catch (error) {
     throw error instanceof AgentError ? error : refused(`cannot set the owner or mode of ${path}: ${goErrorText(error)}`, error);
   }

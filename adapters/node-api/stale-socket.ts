@@ -8,6 +8,7 @@ import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
+import { openSafeName, withSafeTarget } from "./safe-path.ts";
 import { outputOf } from "./system-program.ts";
 import { isStreamSocketBound } from "./unix-datagrams.ts";
 
@@ -27,6 +28,12 @@ const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED",
  * `path` already when the other renames what it takes for a leftover.
  */
 export async function removeStaleSocket(path: string): Promise<boolean> {
+  const name = await openSafeName(path).catch(() => undefined);
+  if (name === undefined) return false; // listening will fail, too, and tell why
+  return removeIfStale(name.path).finally(name.close);
+}
+
+async function removeIfStale(path: string): Promise<boolean> {
   const found = await lstat(path).catch(() => undefined);
   if (found === undefined || !found.isSocket() || (await hasListener(path))) return false;
   // A short name, because the path of a socket has 107 bytes at most.
@@ -55,9 +62,7 @@ export type Liveness = { readonly kind: "alive" | "dead" } | { readonly kind: "u
  */
 export async function probeSocket(path: string, ending = ` ${path}`): Promise<Liveness> {
   try {
-    await new Promise<void>((resolve, reject) => {
-      const socket = connect(path, () => resolve(void socket.destroy())).on("error", reject);
-    });
+    await withSafeTarget(path, connectAndClose);
     return { kind: "alive" };
   } catch (error) {
     const code = errnoOf(error) ?? "";
@@ -69,6 +74,12 @@ export async function probeSocket(path: string, ending = ` ${path}`): Promise<Li
       (cause: unknown) => ({ kind: "unknown", error: cause }),
     );
   }
+}
+
+function connectAndClose(path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(path, () => resolve(void socket.destroy())).on("error", reject);
+  });
 }
 
 /**

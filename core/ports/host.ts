@@ -43,8 +43,13 @@ export interface Host {
   /** @unstable Replaces each separator by "/". Left out where paths have no other separator. */
   withSlashes?(path: string): string;
 
-  /** Rejects with Go's error text: "open nope.json: no such file or directory". */
-  readFile(path: string): Promise<Bytes>;
+  /**
+   * Rejects with Go's error text: "open nope.json: no such file or directory".
+   *
+   * Set `checksLinks` for a file in a data directory. Root then follows another user's link only to
+   * something that this user owns. `readPieces` and all calls that write always make that check.
+   */
+  readFile(path: string, options?: { readonly checksLinks?: boolean }): Promise<Bytes>;
   /** Like `readFile`, for a file of any size. The file is open until the loop ends. */
   readPieces(path: string): AsyncIterable<Bytes>;
   /** If `content` throws, rejects with that error, and leaves what was written. */

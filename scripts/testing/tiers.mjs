@@ -69,7 +69,7 @@ const rows = [
   { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
     files:
-      /^program\/(?:server|process|lock|log|plugins|plugin-commands|shortage|hostile-tls|every-address|interfaces|other-user|data-directory|hanging-disk|unix-socket|dig)$/,
+      /^program\/(?:server|process|lock|log|plugins|plugin-commands|shortage|hostile-tls|every-address|interfaces|other-user|root-and-links|data-directory|hanging-disk|unix-socket|dig)$/,
     once: "all",
     everywhere: "all",
   },

@@ -1,7 +1,7 @@
 /** Writes the files of `consul debug` as they arrive. */
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
 import { splitIntoChunks } from "../../../core/codec/byte-transform.ts";
-import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
 import type { CliContext } from "../context.ts";
 
 export interface DebugFile {
@@ -33,6 +33,5 @@ export async function writeArchive(context: CliContext, path: string, files: Asy
     }
     yield tarEnd;
   }
-  await host.createFile(path, emptyBytes, ownerOnly);
-  for await (const piece of compression.gzip(tar())) await host.appendFile(path, piece);
+  await host.createFile(path, compression.gzip(tar()), ownerOnly);
 }
