@@ -81,7 +81,7 @@ async function listen(directory: string, shortPath: string): Promise<LivenessSoc
   return { name, close };
 }
 
-/** Another user must be able to see that the socket is dead. The directory decides who gets to it. */
+/** Other users must be able to see that the socket is dead. The directory limits who gets to it. */
 async function openToAllUsers(path: string, isReplaceable: boolean): Promise<void> {
   if (!isReplaceable) await fs.chmod(path, 0o666);
 }

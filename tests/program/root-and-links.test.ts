@@ -77,9 +77,12 @@ describe("root's agent and commands in another user's directory", needsWeakUser,
   });
 
   it("root's migrate does not take another user's data directory for its own because node-id leads to root's file", async () => {
-    const { data, plant } = createDirectories();
+    const { top, data, plant } = createDirectories();
     plant("ln -s ../vault/secret node-id");
-    const { stderr } = await run(...consulCommand(["migrate", "in", `-data-dir=${data}`, "backup.snap"]));
+    const snapshot = join(top, "backup.snap");
+    const agent = await RunningAgent.start();
+    await agent.retryConsul(["snapshot", "save", snapshot]).finally(() => agent.stop());
+    const { stderr } = await run(...consulCommand(["migrate", "in", `-data-dir=${data}`, snapshot]));
     assert.match(stderr, /node-id belongs to another user/);
   });
 
