@@ -10,7 +10,7 @@ const os = lazyBuiltin<typeof import("node:os")>("node:os");
 /** For this long, a fact that needs a program of the system is not looked up again. */
 const lookupAgeMax: Millis = 1000;
 
-type InterfaceAddress = Pick<NetworkAddress, "name" | "address" | "prefixLength" | "internal">;
+type InterfaceAddress = Pick<NetworkAddress, "name" | "address" | "prefixLength" | "internal" | "flags">;
 
 export function createInterfaceListers(clock: Clock): Required<Pick<Host, "interfaces" | "allInterfaces">> {
   const defaultRoute = cached(clock, findDefaultRoute);
@@ -35,12 +35,15 @@ function runtimeAddresses(): readonly InterfaceAddress[] {
       address,
       prefixLength: prefixLengthOf(address, cidr?.split("/")[1]),
       internal,
+      flags: flagsOf(name, internal),
     })),
   );
 }
 
-/** Matches "2: eth0 inet 10.0.0.5/24 …" and "5: tun0 inet 10.8.0.2 peer 10.8.0.1/32 …". */
-const addressLine = /^\d+: (?<name>\S+) +inet6? (?<address>[\da-f.:]+)(?: peer [\da-f.:]+)?(?:\/(?<prefix>\d+))?/gm;
+/** Matches "2: eth0@if7: <BROADCAST,UP> mtu 1500 …" with the indented lines below it. */
+const interfaceBlock = /^\d+: (?<name>[^\s@]+)\S*: <(?<flags>.*?)>.*(?:\n .*)*/gm;
+/** Matches "inet 10.0.0.5/24 …" and "inet 10.8.0.2 peer 10.8.0.1/32 …". */
+const addressLine = /^ +inet6? (?<address>[\da-f.:]+)(?: peer [\da-f.:]+)?(?:\/(?<prefix>\d+))?/gm;
 
 /**
  * Lists every address on Linux. It needs `ip` from iproute2 or BusyBox, as Consul's templates do
@@ -49,14 +52,19 @@ const addressLine = /^\d+: (?<name>\S+) +inet6? (?<address>[\da-f.:]+)(?: peer [
 function kernelAddresses(): readonly InterfaceAddress[] | undefined {
   if (process.platform !== "linux") return undefined;
 
-  const args = ["-o", "address", "show"];
+  const args = ["address", "show"];
   // On some distributions, only root has /sbin in its PATH.
   const output = outputOfSync("/sbin/ip", args) ?? outputOfSync("ip", args);
   if (output === undefined) return undefined;
 
-  return Array.from(output.matchAll(addressLine), ({ groups = {} }) => {
-    const { name = "", address = "", prefix } = groups;
-    return { name, address, prefixLength: prefixLengthOf(address, prefix), internal: name === "lo" };
+  return [...output.matchAll(interfaceBlock)].flatMap(({ 0: block, groups = {} }) => {
+    const { name = "", flags: listed = "" } = groups;
+    // /sys can belong to another network namespace, so the flags come from `ip`, too.
+    const flags = knownFlags.filter(({ word }) => listed.split(",").includes(word)).map(({ flag }) => flag);
+    return Array.from(block.matchAll(addressLine), (line) => {
+      const { address = "", prefix } = line.groups ?? {};
+      return { name, address, prefixLength: prefixLengthOf(address, prefix), internal: flags.includes("loopback"), flags };
+    });
   });
 }
 
@@ -70,7 +78,6 @@ function describe(addresses: readonly InterfaceAddress[], defaultRoute: () => st
   return addresses.map((entry) => ({
     ...entry,
     family: entry.address.includes(":") ? 6 : 4,
-    flags: flagsOf(entry.name, entry.internal),
     // Only address templates read this.
     get hasDefaultRoute() {
       const route = defaultRoute();
@@ -79,19 +86,19 @@ function describe(addresses: readonly InterfaceAddress[], defaultRoute: () => st
   }));
 }
 
-/** The flags that Go knows, with their bits in Linux. */
-const flagBits: readonly (readonly [NetworkAddress["flags"][number], number])[] = [
-  ["up", 0x1],
-  ["broadcast", 0x2],
-  ["loopback", 0x8],
-  ["point-to-point", 0x10],
-  ["multicast", 0x1000],
-];
+/** The flags that Go knows, with their bits in Linux and their words in the output of `ip`. */
+const knownFlags = [
+  { flag: "up", bit: 0x1, word: "UP" },
+  { flag: "broadcast", bit: 0x2, word: "BROADCAST" },
+  { flag: "loopback", bit: 0x8, word: "LOOPBACK" },
+  { flag: "point-to-point", bit: 0x10, word: "POINTOPOINT" },
+  { flag: "multicast", bit: 0x1000, word: "MULTICAST" },
+] as const;
 
 function flagsOf(name: string, internal: boolean): NetworkAddress["flags"] {
   const bits = readOptionalText(`/sys/class/net/${name}/flags`);
   if (bits === undefined) return internal ? ["up", "loopback"] : ["up"]; // not on Linux, or an alias such as "eth0:1"
-  return flagBits.filter(([, bit]) => (Number(bits) & bit) !== 0).map(([flag]) => flag);
+  return knownFlags.filter(({ bit }) => (Number(bits) & bit) !== 0).map(({ flag }) => flag);
 }
 
 /** The name or an address of the default route's interface. Undefined if none is found. */

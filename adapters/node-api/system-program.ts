@@ -6,7 +6,7 @@ import { grantedEnvironment, isGranted } from "./permissions.ts";
 const processes = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
 const programTimeout: Millis = 5000;
-/** A Kubernetes node with IPVS has an address, and so a line of `ip address`, for each Service. */
+/** A Kubernetes node with IPVS has an address for each Service, so `ip address` prints much. */
 const outputBytesMax = 16 * 1024 * 1024;
 
 /** Undefined if the program fails, prints nothing or may not be run. Never rejects. */

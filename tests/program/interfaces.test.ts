@@ -24,6 +24,9 @@ describe("address templates", { skip }, () => {
     ip("address add 172.19.0.1 peer 172.19.0.2 dev idle");
     ip("address add fd00::1/64 dev idle nodad");
     ip("address add 10.1.0.1/24 dev down");
+    ip("link add unused type veth peer name unused-peer");
+    ip("address add 10.0.0.1/8 dev unused");
+    ip("address add 8.8.4.4/8 dev unused");
   });
 
   it("an agent listens on an interface without a carrier that an address template names", async (test) => {
@@ -40,6 +43,16 @@ describe("address templates", { skip }, () => {
 
     const { idle, down } = JSON.parse((await agent.request("GET", "/v1/agent/self")).body).DebugConfig.TaggedAddresses;
     assert.deepEqual({ idle, down }, { idle: "172.17.0.1/16,172.18.0.1,172.19.0.1,fd00::1/64,", down: "10.1.0.1/24," });
+  });
+
+  it("GetPrivateIP and GetPublicIP skip an interface that is down, but GetPublicIPs lists it", async (test) => {
+    const publicOrNone = "{{ with GetPublicIP }}{{ . }}{{ else }}none{{ end }}";
+    const hcl = `tagged_addresses { private = "{{ GetPrivateIP }}", public = "${publicOrNone}", all = "{{ GetPublicIPs }}" }`;
+    const agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`] });
+    test.after(() => agent.stop());
+
+    const tagged = JSON.parse((await agent.request("GET", "/v1/agent/self")).body).DebugConfig.TaggedAddresses;
+    assert.deepEqual([tagged.private, tagged.public, tagged.all], ["172.17.0.1", "none", "8.8.4.4"]);
   });
 });
 

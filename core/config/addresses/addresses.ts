@@ -6,7 +6,7 @@
 import { inNetworks, parseIp, specialNetworks } from "../../go/ip.ts";
 import { goQuote } from "../../go/text.ts";
 import { formatAddress } from "../../ports/net.ts";
-import { expandTemplate, type NetworkInterfaceSource } from "./sockaddr.ts";
+import { configuredInterfaces, expandTemplate, type NetworkInterfaceSource } from "./sockaddr.ts";
 
 export type { NetworkInterfaceSource };
 
@@ -111,10 +111,10 @@ export type DetectedAdvertiseAddress =
 /**
  * Finds the address to advertise when the agent binds to all interfaces: the only private IPv4
  * address, or the only public IPv6 address. Loopback addresses count only on a machine that has no
- * others.
+ * others. As in Consul, an interface must be up, but needs no carrier, which may come later.
  */
 export function detectAdvertiseAddress(family: 4 | 6, host: NetworkInterfaceSource): DetectedAdvertiseAddress {
-  const all = host.interfaces();
+  const all = configuredInterfaces(host).filter(({ flags }) => flags.includes("up"));
   const outward = all.filter((entry) => !entry.internal);
   const candidates = (outward.length > 0 ? outward : all)
     .filter((entry) => entry.family === family)

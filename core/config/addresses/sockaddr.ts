@@ -14,7 +14,7 @@ import {
   throwTemplateError,
 } from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
-import type { Host } from "../../ports/host.ts";
+import type { Host, NetworkAddress } from "../../ports/host.ts";
 import {
   type Addresses,
   addressAttribute,
@@ -81,6 +81,8 @@ function field(entry: object, name: string): TemplateValue | undefined {
 type Work = (texts: readonly string[], list: Addresses, all: Addresses) => TemplateValue;
 
 const reachable = (all: Addresses): Addresses => all.filter(addressPredicate("include", "flags", "forwardable"));
+/** GetPrivateIPs and GetPublicIPs do not apply this filter, as in Consul. */
+const up = (all: Addresses): Addresses => all.filter(addressPredicate("include", "flags", "up"));
 const ofPrivate = (order: string, all: Addresses): Addresses =>
   sortAddresses(order, reachable(all)).filter(addressPredicate("include", "rfc", "6890"));
 const ofPublic = (order: string, all: Addresses): Addresses =>
@@ -95,11 +97,11 @@ const joined = (name: string, between: string, list: Addresses): string =>
 const functions: Readonly<Record<string, readonly [texts: number, list: boolean, work: Work]>> = {
   GetAllInterfaces: [0, false, (_texts, _list, all) => all],
   GetDefaultInterfaces: [0, false, (_texts, _list, all) => ofDefaultRoute(all)],
-  GetPrivateInterfaces: [0, false, (_texts, _list, all) => ofPrivate("default,type,size", all)],
-  GetPublicInterfaces: [0, false, (_texts, _list, all) => ofPublic("default,type,size", all)],
-  GetPrivateIP: [0, false, (_texts, _list, all) => first(ofPrivate("default,type,size", all))],
+  GetPrivateInterfaces: [0, false, (_texts, _list, all) => ofPrivate("default,type,size", up(all))],
+  GetPublicInterfaces: [0, false, (_texts, _list, all) => ofPublic("default,type,size", up(all))],
+  GetPrivateIP: [0, false, (_texts, _list, all) => first(ofPrivate("default,type,size", up(all)))],
   GetPrivateIPs: [0, false, (_texts, _list, all) => joined("address", " ", ofPrivate("type,size", all))],
-  GetPublicIP: [0, false, (_texts, _list, all) => first(ofPublic("default,type,size", all))],
+  GetPublicIP: [0, false, (_texts, _list, all) => first(ofPublic("default,type,size", up(all)))],
   GetPublicIPs: [0, false, (_texts, _list, all) => joined("address", " ", ofPublic("type,size", all))],
   GetInterfaceIP: [1, false, ([name = ""], _list, all) => first(reachable(named(name, all)))],
   GetInterfaceIPs: [1, false, ([name = ""], _list, all) => joined("address", " ", named(name, all))],
@@ -157,9 +159,13 @@ function ofDefaultRoute(all: Addresses): Addresses {
   return throwTemplateError("no default route was found; use GetPrivateIP, or name the interface with GetInterfaceIP");
 }
 
+/** Includes those that are down or have no carrier, if the host can list them. */
+export function configuredInterfaces(host: NetworkInterfaceSource): readonly NetworkAddress[] {
+  return host.allInterfaces?.() ?? host.interfaces();
+}
+
 function allAddresses(host: NetworkInterfaceSource): Addresses {
-  const interfaces = host.allInterfaces?.() ?? host.interfaces();
-  return interfaces.flatMap((entry): readonly InterfaceAddress[] => {
+  return configuredInterfaces(host).flatMap((entry): readonly InterfaceAddress[] => {
     const ip = parseIp(entry.address.replace(/%.*$/, ""));
     return ip === undefined ? [] : [{ ...entry, ip }];
   });

@@ -71,7 +71,8 @@ async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise
   const everywhere = /(?<=\/)(?:0\.0\.0\.0|\[::\])/;
   if (url.startsWith("http:")) {
     if (!everywhere.test(url)) return url;
-    const own = detectAdvertiseAddress(4, context.host);
+    // Others must reach the address now, so an interface without a carrier does not count.
+    const own = detectAdvertiseAddress(4, { interfaces: () => context.host.interfaces() });
     if (own.kind !== "error") return url.replace(everywhere, own.address);
   }
   throw new CommandError("Cannot determine the rendezvous server's address for agents. Name it: -url=https://meet.example.com");

@@ -366,6 +366,14 @@ describe("config values", () => {
     assert.equal(await detect(), "127.0.0.1");
   });
 
+  it("loadConfig advertises an interface without a carrier, but not one that is down", async () => {
+    const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="0.0.0.0"'] };
+    const configured = configHost({}, ["10.0.0.1", "10.0.0.2"]).interfaces();
+    const allInterfaces = () => configured.map((entry) => (entry.address === "10.0.0.1" ? { ...entry, flags: [] } : entry));
+    const config = await loadConfig(server, { ...configHost({}, []), allInterfaces });
+    assert.equal(config.advertiseAddr, "10.0.0.2");
+  });
+
   it("loadConfig advertises the public IPv6 address when bind_addr is ::", async () => {
     const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="::"'] };
     const config = await loadConfig(server, configHost({}, ["fe80::1", "fc00::1", "2600::1"]));
