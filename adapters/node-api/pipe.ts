@@ -24,7 +24,10 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 export interface Pipe {
   /** The child's end. The caller closes it when the child has inherited it. */
   readonly descriptor: number;
-  /** The shell. Its `stdin` feeds an input pipe, and its `stdout` yields an output pipe. */
+  /**
+   * The shell. Its `stdout` yields an output pipe. Its `stdin` feeds an input pipe; `stdout` is
+   * then empty, and ends when all input is in the pipe or the last reader has closed it.
+   */
   readonly relay: ChildProcess;
 }
 
@@ -79,7 +82,7 @@ function spawnRelay(direction: Direction): ChildProcess {
     env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? "/sbin"}` },
     // Ctrl-C at this process's terminal must not break the pipe.
     detached: true,
-    stdio: direction === "input" ? ["pipe", "ignore", "ignore", "pipe"] : ["ignore", "pipe", "ignore", "pipe"],
+    stdio: [direction === "input" ? "pipe" : "ignore", "pipe", "ignore", "pipe"],
   });
   relay.on("error", () => {});
   if (relay.pid === undefined) {

@@ -10,6 +10,7 @@ import type { ProcessExit, ProcessGroupCommand, RunningProcessGroup } from "../.
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, processStartError } from "./go-errors.ts";
+import { keepInheritedOutputBlocking } from "./inherited-output.ts";
 import { type Invocation, invocationOf } from "./invocation.ts";
 import { ifReadable } from "./permissions.ts";
 
@@ -77,6 +78,7 @@ export function startGroup(clock: Clock, { stdin, grace, ...command }: ProcessGr
     const { argv, env } = invocationOf(command.argv, command.env);
     const { spawn } = childProcess();
     const [starterShell, ...starterFlags] = starterShellFor(env);
+    keepInheritedOutputBlocking();
     child = spawn(starterShell, [...starterFlags, "-c", starterScript, "sh", ...argv], {
       env,
       detached: true,

@@ -51,6 +51,7 @@ export class OutputReader {
     this.#receive = () => {};
     this.#stream.unref?.();
     this.#relay?.unref();
+    (this.#relay?.stdin as { unref?(): void } | null | undefined)?.unref?.();
   }
 
   /** A program that writes to the stream afterwards gets SIGPIPE. */

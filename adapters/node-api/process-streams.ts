@@ -49,11 +49,9 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
       for (const pipe of Object.values(pipes)) if (pipe !== undefined) fs().closeSync(pipe.descriptor);
     }
 
-    const readers = readOutputs(command, pipes, tree);
+    const readers = [...readOutputs(command, pipes, tree), ...followInput(pipes.input)];
     if (typeof command.stdin !== "string") feed((pipes.input?.relay ?? tree.child).stdin, command.stdin);
-    const exit = await tree.exited;
-    if (pipes.input !== undefined) stopRelay(pipes.input.relay);
-    return { exit, readers };
+    return { exit: await tree.exited, readers };
   };
 
   return {
@@ -108,6 +106,14 @@ function readOutputs({ output, errors }: Command, pipes: Pipes, { child }: Proce
     const stream = pipe?.relay.stdout ?? socket;
     return stream ? [new OutputReader(stream, pipe?.relay, receive)] : [];
   });
+}
+
+/**
+ * A program that the command leaves behind may still read the input. Its relay is therefore waited
+ * for, kept and closed like that of an output.
+ */
+function followInput(pipe: Pipe | undefined): OutputReader[] {
+  return pipe?.relay.stdout ? [new OutputReader(pipe.relay.stdout, pipe.relay, () => {})] : [];
 }
 
 function feed(input: Writable | null, content: Bytes): void {

@@ -4,6 +4,7 @@ import type { ProcessExit, RunningCommand } from "../../core/ports/process-runne
 import { lazyBuiltin } from "./builtin.ts";
 import { openLibrary } from "./c-library.ts";
 import { processStartError } from "./go-errors.ts";
+import { keepInheritedOutputBlocking } from "./inherited-output.ts";
 import type { Invocation } from "./invocation.ts";
 import { isGranted } from "./permissions.ts";
 import { signalGroup } from "./process-group.ts";
@@ -31,6 +32,7 @@ export function spawnTree(program: string, { argv, isMissing, ...options }: Invo
   const [file, ...args] = argv;
   const isWindows = process.platform === "win32";
   const sharesTerminal = stdio[1] === "inherit";
+  if (sharesTerminal) keepInheritedOutputBlocking();
   // The library is opened first, because the job misses what the child starts before it joins.
   const kernel = isWindows ? openKernel() : undefined;
   // On Windows, `detached` means no console, without which PowerShell exits with 0 at once. A

@@ -235,6 +235,20 @@ export function processesContract(subject: Subject<"processes">): void {
       },
     );
 
+    itExceptOn(noPipes, "Processes.run with mayLeavePrograms feeds all input to a program that is left behind", async () => {
+      const program = await observedProgram();
+      // It reads its input only when the test asks for the size.
+      const answer = `.on("data", async function () { this.end(String((await input()).length)); })`;
+      const reader = scriptLine(program.source.replace(".resume()", answer));
+      const argv = ["/bin/sh", "-c", `exec 3<&0; ${reader} <&3 &`] as const;
+      const result = await run(argv, { stdin: new Uint8Array(4_000_000).fill(97), mayLeavePrograms: true });
+      assert.equal(result.kind, "exited");
+
+      const [socket] = await program.started;
+      socket.write("go");
+      assert.equal(String((await once(socket, "data"))[0]), "4000000");
+    });
+
     itExceptOn(noSignals, "Processes.run reports the signal that ended the command", async () => {
       const result = await run(["/bin/sh", "-c", "kill -TERM $$"]);
       assert.equal(result.kind === "signalled" && result.signal, "SIGTERM");
