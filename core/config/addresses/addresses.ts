@@ -111,10 +111,15 @@ export type DetectedAdvertiseAddress =
 /**
  * Finds the address to advertise when the agent binds to all interfaces: the only private IPv4
  * address, or the only public IPv6 address. Loopback addresses count only on a machine that has no
- * others. As in Consul, an interface must be up, but needs no carrier, which may come later.
+ * others.
+ *
+ * An interface without a carrier counts only if none has one, as early in a boot. Consul always
+ * counts it, and so refuses to start beside an idle Docker bridge.
  */
 export function detectAdvertiseAddress(family: 4 | 6, host: NetworkInterfaceSource): DetectedAdvertiseAddress {
-  const all = configuredInterfaces(host).filter(({ flags }) => flags.includes("up"));
+  const running = host.interfaces();
+  const hasCarrier = running.some((entry) => !entry.internal);
+  const all = hasCarrier ? running : configuredInterfaces(host).filter(({ flags }) => flags.includes("up"));
   const outward = all.filter((entry) => !entry.internal);
   const candidates = (outward.length > 0 ? outward : all)
     .filter((entry) => entry.family === family)

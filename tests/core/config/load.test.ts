@@ -366,6 +366,13 @@ describe("config values", () => {
     assert.equal(await detect(), "127.0.0.1");
   });
 
+  it("loadConfig ignores an idle bridge for the advertise address if another interface has a carrier", async () => {
+    const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="0.0.0.0"'] };
+    const allInterfaces = () => configHost({}, ["10.0.0.1", "172.17.0.1"]).interfaces();
+    const { advertiseAddr } = await loadConfig(server, { ...configHost({}, ["10.0.0.1"]), allInterfaces });
+    assert.equal(advertiseAddr, "10.0.0.1");
+  });
+
   it("loadConfig advertises an interface without a carrier, but not one that is down", async () => {
     const server = { ...emptySources, fragments: ['data_dir="x" server=true bind_addr="0.0.0.0"'] };
     const configured = configHost({}, ["10.0.0.1", "10.0.0.2"]).interfaces();
