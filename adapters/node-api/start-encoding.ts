@@ -23,7 +23,7 @@ export function requireValidEncoding(args: readonly string[]): void {
   const position = invalidArgumentIndex(args) + 1;
   if (position > 0)
     refuse(
-      `argument ${position} is not valid UTF-8, so its bytes cannot be kept. Pass a value as @FILE or as - for standard input, and put a command into a script. Convert other text with iconv.`,
+      `argument ${position} is not valid UTF-8, so its bytes cannot be kept. Pass a value as @FILE or as - for standard input, and put a command into a script. Convert a key, a name or other text with iconv.`,
     );
 
   for (const name of invalidVariableNames()) {

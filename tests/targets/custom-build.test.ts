@@ -223,7 +223,7 @@ describe("`consul build` in a project", () => {
     it("an executable refuses to register services and checks that need a left-out feature", async (test) => {
       const agent = await RunningAgent.start({
         command: minimal,
-        args: ["-dev", "-enable-script-checks", "-hcl=ports { dns = -1 }"],
+        args: ["-dev", "-hcl=ports { dns = -1 }"],
       });
       test.after(() => agent.stop());
       const docker = { Name: "a", DockerContainerID: "a", Args: ["true"], Interval: "1s" };

@@ -340,8 +340,9 @@ export class Registrations implements LocalApi {
   }
 
   #requireKindAllowed(check: CheckDefinition, from: "remote" | "file"): void {
-    requireScriptAllowed(check, from, this.#options.config());
+    // This comes first, so that nobody enables scripts for a check that still could not run.
     if (from === "remote") this.#options.pluginTypes.requireBuiltIn(check);
+    requireScriptAllowed(check, from, this.#options.config());
   }
 
   #deregisterCheck(files: FileChanges, id: string): void {
