@@ -37,8 +37,8 @@ export class ConnectionAdmission {
   }
 
   /**
-   * Takes a slot for a connection of this client. False: the connection must be closed at once.
-   * Otherwise `leave` must follow when it has ended.
+   * Takes a slot for a connection of this client. False if it can have none. Otherwise `leave`
+   * must follow when the connection has ended.
    */
   take(client: string): boolean {
     this.#semaphore ??= new FairSemaphore(this.slotsMax);
@@ -50,9 +50,11 @@ export class ConnectionAdmission {
     return false;
   }
 
-  /** Takes the slot of a connection that has just been closed. `leave` must follow. */
-  takeOver(client: string): void {
+  /** Like `take`, but closes a connection of a larger peer without a credential to get its slot. */
+  takeOver(client: string, account: Account): boolean {
+    if (!account.evictLargerPeer()) return false;
     this.#semaphore?.takeOver(client);
+    return true;
   }
 
   leave(client: string): void {

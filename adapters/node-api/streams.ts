@@ -162,13 +162,9 @@ async function listen(
   const accepted = new Set<SocketStream>();
   const listener = await open(at, createServer, (socket) => {
     const client = socket.remoteAddress ?? "";
-    if (!admission.take(client)) {
-      socket.destroy();
-      return;
-    }
     const account = admission.openAccount({ port: String(socket.localPort), host: client, evict: () => stream.abort(evicted) });
-    if (account === undefined) {
-      admission.leave(client);
+    if (account === undefined || !(admission.take(client) || admission.takeOver(client, account))) {
+      account?.close();
       socket.destroy();
       return;
     }

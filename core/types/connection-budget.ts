@@ -1,7 +1,7 @@
 /**
  * One limit for the memory that peers make a process hold, at all its listeners.
  *
- *   budget ─┬─► verified peers ───► port ───────────────► IP address ──► connection
+ *   budget ─┬─► verified peers ───► port ──► networks ──► IP address ──► connection
  *           └─► unverified peers ─► port ──► networks ──► IP address ──► connection
  *
  * While there is room, any peer may use it. When there is none, the part that holds the most gives
@@ -21,6 +21,11 @@ const addressShare = 3 / 4;
 const addressBytesMax = 256 * 1024 * 1024;
 /** Verified peers give way only if they hold so many times as much as all the others. */
 const verifiedWeight = 4;
+/**
+ * A port gives up file descriptors only to one that holds so many times less. That keeps each port
+ * reachable, but a flood at one port closes few connections at another.
+ */
+const largerPortFactor = 16;
 /**
  * If memory is refused before it is allocated, only the last input becomes garbage. Counting all of
  * it would let a short message that asks for much cause a whole garbage collection.
@@ -121,10 +126,7 @@ export class Account implements ConnectionAccount {
     this.#root = root;
     this.#bytesMax = bytesMax;
     this.#owner = owner;
-
-    let parent = root.child("unverified").child(owner.port);
-    for (const network of networksOf(owner.host)) parent = parent.child(network);
-    this.#usage = parent.child(owner.host).child(this);
+    this.#usage = this.#addressIn(root.child("unverified")).child(this);
   }
 
   get isVerified(): boolean {
@@ -159,24 +161,22 @@ export class Account implements ConnectionAccount {
 
   verify(): void {
     this.#isVerified = true;
-    const { port, host } = this.#owner;
     this.#usage?.detach();
-    this.#usage?.attach(this.#root.child("verified", verifiedWeight).child(port).child(host));
+    this.#usage?.attach(this.#addressIn(this.#root.child("verified", verifiedWeight)));
   }
 
   /**
-   * Closes a connection of another peer at the same port that holds at least twice as much. A new
-   * connection, which is still unverified, gets a file descriptor in this way without closing a
-   * verified one. False if there is no such peer.
+   * Closes a connection of another peer at the same port that holds at least twice as much, or else
+   * one at a port that holds far more. A new connection, which is still unverified, gets a file
+   * descriptor in this way without closing a verified one. False if there is no such peer.
    */
   evictLargerPeer(): boolean {
-    for (const share of this.#shares().peers) {
-      const larger = share.largerSibling(share.bytes);
-      if (larger === undefined) continue;
-      Account.#evictFrom(larger);
-      return true;
-    }
-    return false;
+    const { ports, peers } = this.#shares();
+    const port = ports.at(-1);
+    const largerPeer = peers.map((share) => share.largerSibling(share.bytes)).find((larger) => larger !== undefined);
+    const larger = largerPeer ?? port?.largerSibling((largerPortFactor - 1) * port.bytes);
+    if (larger !== undefined) Account.#evictFrom(larger);
+    return larger !== undefined;
   }
 
   onClose(listener: () => void): void {
@@ -189,6 +189,13 @@ export class Account implements ConnectionAccount {
     this.#usage = undefined;
     // An eviction happens in the middle of a charge, which may be the listener's own.
     for (const listener of this.#closeListeners?.splice(0) ?? []) void Promise.resolve().then(listener);
+  }
+
+  #addressIn(peers: Usage): Usage {
+    const { port, host } = this.#owner;
+    let parent = peers.child(port);
+    for (const network of networksOf(host)) parent = parent.child(network);
+    return parent.child(host);
   }
 
   #makeRoom(length: number, isAllocated: boolean): boolean {

@@ -17,6 +17,12 @@ async function start(test: TestContext, options: StartOptions): Promise<RunningA
   return agent;
 }
 
+function startWithFewDescriptors(test: TestContext): Promise<RunningAgent> {
+  const command = join(temporaryFolder(), "consul");
+  writeFileSync(command, `#!/bin/sh\nulimit -n 300 && exec "${consulPath}" "$@"`, { mode: 0o755 });
+  return start(test, { command });
+}
+
 /** Sends a blocking query for the key "k". `parameters` and `header` may carry a token. */
 async function watchKey(test: TestContext, agent: RunningAgent, from: string, parameters: string, header: string) {
   const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: from });
@@ -75,9 +81,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     });
 
   it("a client can connect while a flood from many addresses holds all file descriptors", async (test) => {
-    const command = join(temporaryFolder(), "consul");
-    writeFileSync(command, `#!/bin/sh\nulimit -n 300 && exec "${consulPath}" "$@"`, { mode: 0o755 });
-    const agent = await start(test, { command });
+    const agent = await startWithFewDescriptors(test);
 
     const flood = [];
     for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
@@ -87,5 +91,26 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     const { response } = await watchKey(test, agent, "127.0.0.1", "", "Accept: */*");
     assert.equal((await agent.request("PUT", "/v1/kv/k", "v")).status, 200);
     assert.equal(await response, "HTTP/1.1 200 OK");
+  });
+
+  it("an agent can join while a flood at the HTTP and DNS ports holds all file descriptors", async (test) => {
+    const agent = await startWithFewDescriptors(test);
+    const args = ["-node=client", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`];
+    const joiner = await start(test, { args, ready: /Consul agent running!/ });
+
+    const flood = [];
+    for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
+    await Promise.race(flood.map(({ response }) => response));
+    // HTTP leaves a few descriptors to the other ports.
+    for (let index = 0; index < 30; index++) {
+      const socket = connect({ port: agent.ports.dns, host: "127.0.0.1", localAddress: attacker(index) });
+      test.after(() => socket.destroy());
+      await once(
+        socket.on("error", () => {}),
+        "connect",
+      );
+    }
+
+    assert.equal((await joiner.request("PUT", `/v1/agent/join/127.0.0.1:${agent.ports.serfLan}`)).status, 200);
   });
 });

@@ -1,6 +1,6 @@
 import type { Address } from "../../../core/ports/net.ts";
 import type { Account, ConnectionAccount } from "../../../core/types/connection-budget.ts";
-import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
+import type { ConnectionAdmission } from "../admission.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const slotsShareMax = 31 / 32;
@@ -18,9 +18,7 @@ export interface AdmittedClient extends Client {
 }
 
 /** The slots that connections at all ports share. */
-interface SharedSlots extends Pick<FairSemaphore, "take" | "takeOver" | "leave"> {
-  readonly slotsMax: number;
-}
+type SharedSlots = Pick<ConnectionAdmission, "take" | "takeOver" | "leave" | "slotsMax">;
 
 /**
  * Counts the connections of each IP address. All listeners of a server share one count, as in
@@ -47,10 +45,7 @@ export class PerIpLimiter {
 
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
     const hasSlot = !isFull && this.#admission.take(host);
-    if (!hasSlot) {
-      if (!account.evictLargerPeer()) return undefined;
-      this.#admission.takeOver(host);
-    }
+    if (!hasSlot && !this.#admission.takeOver(host, account)) return undefined;
 
     this.#connections++;
     this.#counts.set(host, count + 1);

@@ -111,6 +111,24 @@ describe("the budget of connections", () => {
     assert.deepEqual([newcomer.evictLargerPeer(), evicted], [true, ["http large 20"]]);
   });
 
+  it("a new connection can take the place of an unverified one at a port that holds 16 times as much", () => {
+    const { open, evicted } = budgetOf(1000);
+    open("http", "verified", 500).verify();
+    open("http", "a", 80);
+    open("http", "b", 79);
+    const newcomer = open("rpc", "new", 10);
+    assert.equal(newcomer.evictLargerPeer(), false);
+    open("http", "c", 1);
+    assert.deepEqual([newcomer.evictLargerPeer(), evicted], [true, ["http a 80"]]);
+  });
+
+  it("a peer with a token gets no larger share of the connection budget from many loopback addresses", () => {
+    const { open, tryOpen, evicted } = budgetOf(100);
+    open("http", "127.0.0.1", 30).verify();
+    for (let index = 1; index < 200; index++) tryOpen("http", `127.9.0.${index}`, 1)?.verify();
+    assert.equal(evicted.includes("http 127.0.0.1 30"), false);
+  });
+
   it("a charge beyond the connection budget closes the largest connection, even the charged one", () => {
     const { open, evicted, budget } = budgetOf(100);
     const [first] = [open("http", "a", 10), open("http", "b", 20)];
