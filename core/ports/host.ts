@@ -46,8 +46,9 @@ export interface Host {
   /**
    * Rejects with Go's error text: "open nope.json: no such file or directory".
    *
-   * Set `checksLinks` for a file in a data directory. Root then follows another user's link only to
-   * something that this user owns. `readPieces` and all calls that write always make that check.
+   * Set `checksLinks` for a file in a data directory, or one whose content goes to others. Root then
+   * follows another user's link only to something that this user owns. `readPieces` and all calls
+   * that write always make that check.
    */
   readFile(path: string, options?: { readonly checksLinks?: boolean }): Promise<Bytes>;
   /** Like `readFile`, for a file of any size. The file is open until the loop ends. */

@@ -39,6 +39,11 @@ names_configuration() {
   return 1
 }
 
+# Whether the way to a folder leads through a symbolic link that does not belong to root.
+has_foreign_link() {
+  namei -o -n -- "$1" 2>/dev/null | grep '^ *l ' | grep -qv '^ *l root '
+}
+
 # The volume may also hold lost+found, backups or the files of other programs, which keep their owner.
 own_data_directory() {
   chown -h "$uid:$gid" "${data%/}"
@@ -84,8 +89,8 @@ if [ "$1" = consul ] && [ "${2:-}" = agent ]; then
   set -- consul agent "$@"
 fi
 
-# The agent's user controls both folders, and may have left links in them or in their place. So
-# root follows no link there, and writes no file.
+# The agent's user controls both folders, and may have left links in them, in their place or
+# above them. So root follows no such link, and writes no file.
 as_agent=
 if [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then
   uid=${CONSUL_UID:-$(id -u consul)}
@@ -93,9 +98,14 @@ if [ "$(id -u)" = 0 ] && [ -z "${CONSUL_DISABLE_PERM_MGMT+set}" ]; then
   as_agent="setpriv --reuid=$uid --regid=$gid --clear-groups"
   # A new bind mount belongs to root. The files of the configuration keep their owner, because they
   # are often the host's own. A failure is no reason to stop: the folder may be usable as it is.
-  mkdir -p "$data" "$config"
-  if [ "$1" = consul ]; then own_data_directory || true; fi
-  if [ -w "$config" ]; then chown -h "$uid:$gid" "${config%/}" || true; fi
+  if ! has_foreign_link "$data"; then
+    mkdir -p "$data"
+    if [ "$1" = consul ]; then own_data_directory || true; fi
+  fi
+  if ! has_foreign_link "$config"; then
+    mkdir -p "$config"
+    if [ -w "$config" ]; then chown -h "$uid:$gid" "${config%/}" || true; fi
+  fi
 fi
 
 if [ -n "${CONSUL_LOCAL_CONFIG:-}" ]; then

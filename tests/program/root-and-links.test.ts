@@ -76,6 +76,23 @@ describe("root's agent and commands in another user's directory", needsWeakUser,
     }
   });
 
+  it("root's ui_dir, snapshot restore and -restore pass on no file of root's through another user's link", async () => {
+    const { data, plant } = createDirectories();
+    plant("ln -s ../vault/secret file");
+    const agent = await startServer(join(data, "first"), `-ui-dir=${data}`);
+    try {
+      assert.match((await agent.request("GET", "/ui/file")).body, foreignLink);
+      assert.match((await agent.consul(["snapshot", "restore", `${data}/file`])).stderr, foreignLink);
+    } finally {
+      await agent.stop();
+    }
+    const restoring = startServer(join(data, "second"), `-restore=${data}/file`);
+    await assert.rejects(
+      restoring.then((started) => started.stop()),
+      foreignLink,
+    );
+  });
+
   it("root's migrate does not take another user's data directory for its own because node-id leads to root's file", async () => {
     const { top, data, plant } = createDirectories();
     plant("ln -s ../vault/secret node-id");

@@ -164,6 +164,15 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
     assert.equal((await runContainer({ machine, command: ["sh", "-c", script] })).stdout, "0\n");
   });
 
+  it("docker-entrypoint.sh follows only root's symlinks above the data and config directories", async () => {
+    const script = `mkdir -p /private/data /private/config; ln -s /private /consul/up
+      export CONSUL_DATA_DIR=/consul/up/data CONSUL_CONFIG_DIR=/consul/up/config
+      for owner in consul root; do
+        chown -h $owner /consul/up; docker-entrypoint.sh version >&2; stat -c %U /private/data /private/config
+      done`;
+    assert.equal((await runContainer({ machine, command: ["sh", "-c", script] })).stdout, "root\nroot\nconsul\nconsul\n");
+  });
+
   it("the container reloads the agent on SIGHUP and shuts it down gracefully on SIGTERM", async (test) => {
     const config = folderWith();
     const command = ["agent", "-client=0.0.0.0"];

@@ -165,7 +165,7 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
   const failed = "Error opening snapshot file";
   const size = (await orFail(failed, context.host.stat(file)))?.size ?? 0;
   if (size > archiveBytesMax) throw new CommandError(`${failed}: ${file} exceeds ${archiveBytesMax} bytes`);
-  return orFail(failed, context.host.readFile(file));
+  return orFail(failed, context.host.readFile(file, { checksLinks: true }));
 }
 
 /**
