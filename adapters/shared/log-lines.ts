@@ -98,11 +98,15 @@ function quoted(value: unknown): string {
   return /[ \t]|\\n|\\r/.test(written) ? `"${written}"` : written;
 }
 
+/** Escaping is slow, and an error may hold a megabyte of a request. */
+const escapedLengthMax = 64 * 1024;
+
 /**
  * Escapes control characters, which go-hclog does not do. Otherwise a peer could put a line break
  * into a value that looks like another line, or an escape sequence that reaches a terminal.
  */
-function oneLine(written: string): string {
+function oneLine(text: string): string {
+  const written = text.length > escapedLengthMax ? `${text.slice(0, escapedLengthMax)}...` : text;
   return written.replace(/[\x00-\x08\x0a-\x1f\x7f]/g, (found) => JSON.stringify(found).slice(1, -1).replace("\x7f", "\\u007f"));
 }
 

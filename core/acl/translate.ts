@@ -1,6 +1,6 @@
 /** Rewrites rules from before Consul 1.4 in today's syntax. */
 
-import { goQuote } from "../go/text.ts";
+import { goQuoteWhole } from "../go/text.ts";
 import { type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import { decodeRules } from "./rules.ts";
 
@@ -27,5 +27,5 @@ export function* translateRules(text: string): Steps<string> {
 
 /** HCL takes everything from "${" on literally, even a closing quote. So that is escaped, too. */
 export function hclQuote(text: string): string {
-  return goQuote(text).replaceAll("${", "\\u0024{");
+  return goQuoteWhole(text).replaceAll("${", "\\u0024{");
 }

@@ -23,7 +23,7 @@ export function serviceFromFile(service: Settings, errors: string[]): ServiceDef
   const given = readServiceDefinition({ ...nested(service), tagged_addresses: tagged, locality });
   const { name, meta } = given;
   const kind = knownKinds.has(given.kind) ? given.kind : "";
-  const metaError = validateMetadata(meta, kind === "connect-proxy");
+  const metaError = validateMetadata(meta);
   if (metaError !== undefined) errors.push(`invalid meta for service ${name}: ${metaError}`);
 
   const weights = { passing: number(service, "weights.passing", 1), warning: number(service, "weights.warning", 1) };

@@ -3,7 +3,7 @@
  *
  *   provider=aws region=eu-west-1 tag_value="my \"own\" servers"
  */
-import { goQuote, goUnquote } from "../go/text.ts";
+import { goQuoteWhole, goUnquote } from "../go/text.ts";
 import type { StringMap } from "../types/json.ts";
 import { configError } from "./schema/values.ts";
 
@@ -45,7 +45,7 @@ export function parseAutoJoinEntry(entry: string): AutoJoinEntry {
 
 /** Makes an entry of its parts. */
 export function formatAutoJoinEntry({ provider, options }: AutoJoinEntry): string {
-  const word = (text: string): string => (/^[^\s="\\]+$/.test(text) ? text : goQuote(text));
+  const word = (text: string): string => (/^[^\s="\\]+$/.test(text) ? text : goQuoteWhole(text));
   return Object.entries({ provider, ...options })
     .map(([key, value]) => `${word(key)}=${word(value)}`)
     .join(" ");

@@ -3,7 +3,7 @@
  * variables, fields, `if`, `with` and `range`, and the functions in `builtIns`. Named templates,
  * `break` and `continue` are refused.
  */
-import { goQuote } from "./text.ts";
+import { goQuote, goQuoteWhole } from "./text.ts";
 
 /** An object is either a list, or an item of the caller. */
 export type TemplateValue = string | number | boolean | object;
@@ -274,7 +274,7 @@ const builtIns: Readonly<Record<string, BuiltIn>> = {
       if (verb === "%") return "%";
       if (!/[sdvq]/.test(verb)) return throwTemplateError(`printf has %s, %d, %v and %q, but not %${verb}`);
       const value = printed(args.shift() ?? throwTemplateError("printf has too few arguments"));
-      return verb === "q" ? goQuote(value) : value;
+      return verb === "q" ? goQuoteWhole(value) : value;
     });
     return args.length > 0 ? throwTemplateError("printf has too many arguments") : bounded(text);
   },

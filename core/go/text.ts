@@ -22,8 +22,16 @@ const escapes: Readonly<Record<string, string>> = {
   "\v": "\\v",
 };
 
-/** A string as Go's `%q` shows it. */
+/** Escaping is slow, and messages quote what anybody can send. */
+const quotedLengthMax = 4096;
+
+/** A string as Go's `%q` shows it, for a message. A very long one is cut, and ends with "...". */
 export function goQuote(text: string): string {
+  return goQuoteWhole(text.length > quotedLengthMax ? `${text.slice(0, quotedLengthMax)}...` : text);
+}
+
+/** Like {@link goQuote} without its limit, for text that a program reads. */
+export function goQuoteWhole(text: string): string {
   return `"${text.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, goEscape)}"`;
 }
 

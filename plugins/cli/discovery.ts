@@ -1,6 +1,6 @@
 /** Providers on the command line, for `discover` and `join`. */
 import { pluginOfFlag } from "../../core/config/plugins.ts";
-import { goQuote } from "../../core/go/text.ts";
+import { goQuoteWhole } from "../../core/go/text.ts";
 import { type Call, CommandError, orFail } from "./command.ts";
 import type { AutoJoinProviders } from "./context.ts";
 import { listFlag } from "./flags.ts";
@@ -22,7 +22,7 @@ export async function loadAutoJoinProviders({
 
 /** Puts an entry together that the shell has split, and restores the quotes that it has removed. */
 export function joinDiscoveryArguments(words: readonly string[]): string {
-  const quoted = (word: string): string => word.replace(/=((?!").*[\s"\\].*)/s, (_, value: string) => `=${goQuote(value)}`);
+  const quoted = (word: string): string => word.replace(/=((?!").*[\s"\\].*)/s, (_, value: string) => `=${goQuoteWhole(value)}`);
   return words.map((word) => (hasProviderKey(word) ? word : quoted(word))).join(" ");
 }
 

@@ -41,6 +41,32 @@ describe("a registration that the servers would refuse", () => {
     assert.match((await request(agent, "catalog/register", { Node: "n", Address: "10.0.0.1", Service })).text, /without region/);
   });
 
+  it("an agent does not start with a proxy that has reserved metadata in its configuration", async () => {
+    const proxy = { destination_service_name: "web" };
+    const service = { name: "proxy", kind: "connect-proxy", port: 80, proxy, meta: { "consul-x": "1" } };
+    await assert.rejects(createAgent({ listen: "none", config: { service } }), /reserved for internal use/);
+  });
+
+  it("a registration whose checks repeat a long name is refused before its permissions are looked up", async () => {
+    await using agent = await createAgent({ listen: "none", config: aclConfig });
+    const name = "n".repeat(2000);
+    const checks = (check: object) => Array.from({ length: 600 }, () => check);
+    const Checks = checks({ TTL: "1m" });
+    const requests = [
+      ["agent/service/register", { Name: name, Checks }],
+      ["agent/service/register", { Name: "web", ID: name, Checks }],
+      ["agent/service/register", { ...withSidecar({ Checks }), ID: name }],
+      ["catalog/register", { Node: name, Address: "10.0.0.1", Checks: checks({ Name: "c" }) }],
+    ] as const;
+    for (const [path, body] of requests) assert.match((await request(agent, path, body, "")).text, /shorten the names/);
+  });
+
+  it("an error quotes only the start of a very long value", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    const { text } = await request(agent, "agent/check/register", { Name: "c", TTL: "1m", ServiceID: "\x7f".repeat(5000) });
+    assert.equal(text, `ServiceID "${"\\x7f".repeat(4096)}..." does not exist`);
+  });
+
   it("an agent does not start with an invalid proxy in its configuration", async () => {
     const service = { name: "proxy", kind: "connect-proxy", port: 80 };
     await assert.rejects(createAgent({ listen: "none", config: { service } }), /service "proxy": .*DestinationServiceName/s);

@@ -13,6 +13,7 @@ import { type ConnectCommand, isNamedOrTemplateQuery } from "../../catalog/model
 import { sameCheck, sameNode } from "../../catalog/model/equal.ts";
 import type { CheckFields, CheckRecord, ServiceFields } from "../../catalog/model/records.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
+import { validateRepeatedNames } from "../../catalog/model/validate-service.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
@@ -204,6 +205,9 @@ function needsOfRegister(
   authorizer: Authorizer,
 ): readonly Permission[] | CommandResult {
   const { node, service } = command;
+  const excess = validateRepeatedNames(command.checks.length, [node]);
+  if (excess !== undefined) return { kind: "rejected", message: excess };
+
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
   if (command.checks.length === 0) return needs.length > 0 || authorizer.allows("node", "write", node) ? needs : { kind: "done" };

@@ -9,7 +9,7 @@ import { formatMultiError, goQuote } from "../../go/text.ts";
 import { cascadedDeletesPerTxnMax, checkKeyNamesTotalLengthMax, checksPerRegistrationMax } from "../../types/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
-import { validateLocality } from "../model/validate-service.ts";
+import { longNamesMessage, validateLocality } from "../model/validate-service.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { findNodeById } from "./nodes.ts";
@@ -22,8 +22,7 @@ export function checkCommandLimits(tables: Tables, command: Command): CommandRes
     const message = `Cannot register ${command.checks.length} checks at once: register at most ${checksPerRegistrationMax} with each request`;
     return { kind: "rejected", message };
   }
-  if (command.kind === "register" && copiesLongNames(tables, command))
-    return { kind: "rejected", message: "Cannot register so many checks at once: shorten the names of their node and services" };
+  if (command.kind === "register" && copiesLongNames(tables, command)) return { kind: "rejected", message: longNamesMessage };
   const error = command.kind === "register" && command.service ? validateServiceRules(command.service) : undefined;
   if (error !== undefined) return { kind: "rejected", message: error };
   if (command.kind !== "txn") return undefined;

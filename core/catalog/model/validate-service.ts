@@ -5,6 +5,7 @@
 import { formatMultiError } from "../../go/text.ts";
 import { exceedsUtf8Length } from "../../types/bytes.ts";
 import type { StringMap } from "../../types/json.ts";
+import { checkKeyNamesTotalLengthMax } from "../../types/work-limits.ts";
 import { validateServicePorts } from "./ports.ts";
 import type { Locality, ServiceFields } from "./records.ts";
 
@@ -21,6 +22,16 @@ export function validateService(service: ServiceFields): string | undefined {
   if (service.id !== "" && service.service === "") return "Must provide service name with ID";
   if (service.address === "0.0.0.0" || service.address === "::" || service.address === "[::]") return "Invalid service address";
   return validateServicePorts(service.port, service.ports);
+}
+
+export const longNamesMessage = "Cannot register so many checks at once: shorten the names of their node and services";
+
+/**
+ * Each check repeats the names of its node and service, so a short request can stand for gigabytes.
+ * Call this before any work for each check, which includes finding the permissions that it needs.
+ */
+export function validateRepeatedNames(checksCount: number, names: readonly string[]): string | undefined {
+  return names.some((name) => checksCount * name.length > checkKeyNamesTotalLengthMax) ? longNamesMessage : undefined;
 }
 
 export function validateLocality(locality: Locality | undefined): readonly string[] {

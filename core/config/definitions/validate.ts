@@ -4,7 +4,7 @@
  */
 import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import { validateLocality, validateMetadata } from "../../catalog/model/validate-service.ts";
+import { validateLocality, validateMetadata, validateRepeatedNames } from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { ipFamilyOf } from "../../go/ip.ts";
 import { formatMultiError } from "../../go/text.ts";
@@ -41,6 +41,8 @@ export function validateForCatalog(service: ServiceDefinition): string | undefin
   if (isAnyAddress(service.address)) return "Invalid service address";
   const ports = validateServicePorts(service.port, service.ports);
   if (ports !== undefined) return ports;
+  const names = validateRepeatedNames(service.checks.length, [service.id, service.name]);
+  if (names !== undefined) return names;
   const violations = [...validateLocality(service.locality), ...validateProxy(service), ...validateConnectNative(service)];
   return violations.length > 0 ? formatMultiError(violations) : undefined;
 }

@@ -4,6 +4,7 @@ import type { WriteOptions } from "../../../core/api/store.ts";
 import { memoizeByRow } from "../../../core/catalog/model/memoize-by-row.ts";
 import type { QueryResults, ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
+import { validateRepeatedNames } from "../../../core/catalog/model/validate-service.ts";
 import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
 import { stringifyByShape } from "../../../core/connect/entry-json.ts";
 import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
@@ -210,6 +211,9 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
   if (errors.length > 0) throw rejected(formatMultiError(errors));
   const one = asStruct(body["Check"]);
   const checks = [...asStructList(body["Checks"]), ...(one === undefined ? [] : [one])];
+  // A client agent would write the node's name into each check that it sends to a server.
+  const excess = validateRepeatedNames(checks.length, [asString(body["Node"])]);
+  if (excess !== undefined) throw rejected(excess);
   const result = await agent.store.write(
     {
       kind: "register",
