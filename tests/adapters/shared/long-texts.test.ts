@@ -1,0 +1,21 @@
+/** Long texts are cut where people read them, but not where programs do. */
+import { plainLine } from "../../../adapters/shared/log-lines.ts";
+import { hclQuote } from "../../../core/acl/translate.ts";
+import { formatAutoJoinEntry, parseAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+
+describe("a very long text", () => {
+  it("a log line holds only the start of a very long value with control characters", () => {
+    const zone = { at: () => ({ seconds: 0, name: "UTC" }) };
+    const fields = { error: "\x7f".repeat(100_000) };
+    const line = plainLine({ at: 0, zone, level: "error", module: "", message: "failed", fields });
+    assert.ok(line.endsWith(` error=${"\\u007f".repeat(65_536)}...`));
+  });
+
+  it("a very long value is quoted in full in an ACL rule and in an auto-join entry", () => {
+    const value = "a b".repeat(5000);
+    assert.equal(hclQuote(value), `"${value}"`);
+    const entry = `provider=aws tag_value="${value}"`;
+    assert.equal(formatAutoJoinEntry(parseAutoJoinEntry(entry)), entry);
+  });
+});
