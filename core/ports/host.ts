@@ -46,7 +46,7 @@ export interface Host {
   /**
    * Rejects with Go's error text: "open nope.json: no such file or directory".
    *
-   * Set `checksLinks` for a file in a data directory, or one whose content goes to others. Root then
+   * Set `checksLinks` for a file in a data directory, or one that others get to see. Root then
    * follows another user's link only to something that this user owns. `readPieces` and all calls
    * that write always make that check.
    */

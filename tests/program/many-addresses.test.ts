@@ -93,7 +93,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     assert.equal(await response, "HTTP/1.1 200 OK");
   });
 
-  it("an agent can join while a flood at the HTTP and DNS ports holds all file descriptors", async (test) => {
+  it("an agent can join while a flood at two other ports holds all file descriptors", async (test) => {
     const agent = await startWithFewDescriptors(test);
     const args = ["-node=client", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`];
     const joiner = await start(test, { args, ready: /Consul agent running!/ });
@@ -102,14 +102,11 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
     await Promise.race(flood.map(({ response }) => response));
     // HTTP leaves a few descriptors to the other ports.
-    for (let index = 0; index < 30; index++) {
-      const socket = connect({ port: agent.ports.dns, host: "127.0.0.1", localAddress: attacker(index) });
-      test.after(() => socket.destroy());
-      await once(
-        socket.on("error", () => {}),
-        "connect",
-      );
-    }
+    const idle = Array.from({ length: 30 }, (_, index) =>
+      connect({ port: agent.ports.serfWan, host: "127.0.0.1", localAddress: attacker(index) }),
+    );
+    for (const socket of idle) test.after(() => socket.destroy());
+    await Promise.race(idle.map(responseOf));
 
     assert.equal((await joiner.request("PUT", `/v1/agent/join/127.0.0.1:${agent.ports.serfLan}`)).status, 200);
   });

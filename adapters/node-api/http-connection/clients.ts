@@ -1,6 +1,6 @@
 import type { Address } from "../../../core/ports/net.ts";
 import type { Account, ConnectionAccount } from "../../../core/types/connection-budget.ts";
-import type { ConnectionAdmission } from "../admission.ts";
+import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const slotsShareMax = 31 / 32;
@@ -18,7 +18,10 @@ export interface AdmittedClient extends Client {
 }
 
 /** The slots that connections at all ports share. */
-type SharedSlots = Pick<ConnectionAdmission, "take" | "takeOver" | "leave" | "slotsMax">;
+interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
+  readonly slotsMax: number;
+  takeOver(client: string, account: Account): boolean;
+}
 
 /**
  * Counts the connections of each IP address. All listeners of a server share one count, as in
