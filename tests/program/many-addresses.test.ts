@@ -93,21 +93,23 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     assert.equal(await response, "HTTP/1.1 200 OK");
   });
 
-  it("an agent can join while a flood at two other ports holds all file descriptors", async (test) => {
+  it("a DNS query over TCP gets a response while a flood at two other ports holds all file descriptors", async (test) => {
     const agent = await startWithFewDescriptors(test);
-    const args = ["-node=client", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`];
-    const joiner = await start(test, { args, ready: /Consul agent running!/ });
 
     const flood = [];
     for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
     await Promise.race(flood.map(({ response }) => response));
     // HTTP leaves a few descriptors to the other ports.
     const idle = Array.from({ length: 30 }, (_, index) =>
-      connect({ port: agent.ports.serfWan, host: "127.0.0.1", localAddress: attacker(index) }),
+      connect({ port: agent.ports.serfWan, host: "127.0.0.1", localAddress: attacker(400 + index) }),
     );
     for (const socket of idle) test.after(() => socket.destroy());
     await Promise.race(idle.map(responseOf));
 
-    assert.equal((await joiner.request("PUT", `/v1/agent/join/127.0.0.1:${agent.ports.serfLan}`)).status, 200);
+    const client = connect({ port: agent.ports.dns, host: "127.0.0.1" });
+    test.after(() => client.destroy());
+    const [length, header, question] = ["0018", "000100000001000000000000", "06636f6e73756c0000060001"];
+    client.write(Buffer.from(length + header + question, "hex"));
+    assert.notEqual(await responseOf(client), "closed");
   });
 });
