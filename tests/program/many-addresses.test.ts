@@ -17,6 +17,12 @@ async function start(test: TestContext, options: StartOptions): Promise<RunningA
   return agent;
 }
 
+function startWithFewDescriptors(test: TestContext): Promise<RunningAgent> {
+  const command = join(temporaryFolder(), "consul");
+  writeFileSync(command, `#!/bin/sh\nulimit -n 300 && exec "${consulPath}" "$@"`, { mode: 0o755 });
+  return start(test, { command });
+}
+
 /** Sends a blocking query for the key "k". `parameters` and `header` may carry a token. */
 async function watchKey(test: TestContext, agent: RunningAgent, from: string, parameters: string, header: string) {
   const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: from });
@@ -75,9 +81,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     });
 
   it("a client can connect while a flood from many addresses holds all file descriptors", async (test) => {
-    const command = join(temporaryFolder(), "consul");
-    writeFileSync(command, `#!/bin/sh\nulimit -n 300 && exec "${consulPath}" "$@"`, { mode: 0o755 });
-    const agent = await start(test, { command });
+    const agent = await startWithFewDescriptors(test);
 
     const flood = [];
     for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
@@ -87,5 +91,25 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
     const { response } = await watchKey(test, agent, "127.0.0.1", "", "Accept: */*");
     assert.equal((await agent.request("PUT", "/v1/kv/k", "v")).status, 200);
     assert.equal(await response, "HTTP/1.1 200 OK");
+  });
+
+  it("a DNS query over TCP gets a response while a flood at two other ports holds all file descriptors", async (test) => {
+    const agent = await startWithFewDescriptors(test);
+
+    const flood = [];
+    for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
+    await Promise.race(flood.map(({ response }) => response));
+    // HTTP leaves a few descriptors to the other ports.
+    const idle = Array.from({ length: 30 }, (_, index) =>
+      connect({ port: agent.ports.serfWan, host: "127.0.0.1", localAddress: attacker(400 + index) }),
+    );
+    for (const socket of idle) test.after(() => socket.destroy());
+    await Promise.race(idle.map(responseOf));
+
+    const client = connect({ port: agent.ports.dns, host: "127.0.0.1" });
+    test.after(() => client.destroy());
+    const [length, header, question] = ["0018", "000100000001000000000000", "06636f6e73756c0000060001"];
+    client.write(Buffer.from(length + header + question, "hex"));
+    assert.notEqual(await responseOf(client), "closed");
   });
 });

@@ -18,8 +18,9 @@ export interface AdmittedClient extends Client {
 }
 
 /** The slots that connections at all ports share. */
-interface SharedSlots extends Pick<FairSemaphore, "take" | "takeOver" | "leave"> {
+interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
   readonly slotsMax: number;
+  takeOver(client: string, account: Account): boolean;
 }
 
 /**
@@ -47,10 +48,7 @@ export class PerIpLimiter {
 
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
     const hasSlot = !isFull && this.#admission.take(host);
-    if (!hasSlot) {
-      if (!account.evictLargerPeer()) return undefined;
-      this.#admission.takeOver(host);
-    }
+    if (!hasSlot && !this.#admission.takeOver(host, account)) return undefined;
 
     this.#connections++;
     this.#counts.set(host, count + 1);
