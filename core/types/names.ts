@@ -8,8 +8,9 @@
  * Go maps each character by itself. JavaScript makes two of İ, and looks at what follows Σ. The
  * escapes keep the built program in ASCII, of which an engine stores one byte for each character.
  */
-const irregular = /[\u0130\u03a3\p{Cs}]/gu;
-const regular: Readonly<Record<string, string>> = { İ: "i", Σ: "σ" };
+const dottedCapitalI = /\u0130/g;
+const capitalSigma = /\u03a3/g;
+const loneSurrogate = /\p{Cs}/gu;
 /**
  * The ranges with all capital letters of Unicode 15, which Go has. Runtimes differ in the later
  * letters that they know, and servers that disagreed about a name would not have the same rows.
@@ -32,7 +33,8 @@ export function foldCase(name: string): string {
 }
 
 function foldedUnicode(name: string): string {
-  return name.replace(irregular, (character) => regular[character] ?? "\ufffd").replace(capitals, (run) => run.toLowerCase());
+  const regular = name.replace(dottedCapitalI, "i").replace(capitalSigma, "\u03c3").replace(loneSurrogate, "\ufffd");
+  return regular.replace(capitals, (run) => run.toLowerCase());
 }
 
 export function sameName(left: string, right: string): boolean {
