@@ -269,7 +269,8 @@ function* validateSplitter({ Name, Splits = [] }: ConfigEntry<"service-splitter"
   let hundredths = 0;
   for (const { Service = Name, ServiceSubset = "", Namespace = "", Weight = 0 } of Splits) {
     const destination = `service=${goQuote(Service)}, subset=${goQuote(ServiceSubset)}, namespace=${goQuote(Namespace)}`;
-    if (isRepeated(destination)) yield `split destination occurs more than once: ${destination}`;
+    if (isRepeated(JSON.stringify([Service, ServiceSubset, Namespace])))
+      yield `split destination occurs more than once: ${destination}`;
     if (Weight < 0) yield `a split weight must not be negative: ${destination}`;
     hundredths += Math.round(Weight * 100);
   }

@@ -71,16 +71,19 @@ function validateUpstreams(upstreams: readonly JsonObject[]): readonly string[] 
       errors.push(error);
       continue;
     }
-    const [name, namespace, datacenter, peer] = ["DestinationName", "DestinationNamespace", "Datacenter", "DestinationPeer"].map(
-      (key) => goQuote(textOf(upstream, key)),
-    );
-    const type = goQuote(textOf(upstream, "DestinationType") || "service");
-    const where = upstream["DestinationPeer"] ? `peer=${peer}` : `datacenter=${datacenter}`;
-    const destination = `[type=${type}, name=${name}, namespace=${namespace}, ${where}]`;
+    const type = textOf(upstream, "DestinationType") || "service";
+    const name = textOf(upstream, "DestinationName");
+    const namespace = textOf(upstream, "DestinationNamespace");
+    const peer = textOf(upstream, "DestinationPeer");
+    const [placeKind, place] = peer ? ["peer", peer] : ["datacenter", textOf(upstream, "Datacenter")];
+    const destination = JSON.stringify([type, name, namespace, placeKind, place]);
     const bind =
       textOf(upstream, "LocalBindSocketPath") ||
       `${textOf(upstream, "LocalBindAddress") || "127.0.0.1"}:${numberOf(upstream, "LocalBindPort")}`;
-    if (destinations.has(destination)) errors.push(`upstreams cannot contain duplicates of ${destination}`);
+    if (destinations.has(destination)) {
+      const shown = `type=${goQuote(type)}, name=${goQuote(name)}, namespace=${goQuote(namespace)}, ${placeKind}=${goQuote(place)}`;
+      errors.push(`upstreams cannot contain duplicates of [${shown}]`);
+    }
     if (binds.has(bind) && !upstream["CentrallyConfigured"]) {
       errors.push(`upstreams cannot contain duplicates by local bind address and port; ${goQuote(bind)} is specified twice`);
     }

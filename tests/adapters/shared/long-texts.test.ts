@@ -2,6 +2,8 @@
 import { plainLine } from "../../../adapters/shared/log-lines.ts";
 import { hclQuote } from "../../../core/acl/translate.ts";
 import { formatAutoJoinEntry, parseAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
+import { validateProxy } from "../../../core/connect/proxy-rules.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("a very long text", () => {
@@ -17,5 +19,24 @@ describe("a very long text", () => {
     assert.equal(hclQuote(value), `"${value}"`);
     const entry = `provider=aws tag_value="${value}"`;
     assert.equal(formatAutoJoinEntry(parseAutoJoinEntry(entry)), entry);
+  });
+
+  it("two upstreams whose very long names differ only at the end are no duplicates", () => {
+    const errorsOf = (ends: readonly string[]) => {
+      const Upstreams = ends.map((end, at) => ({ DestinationName: "a".repeat(5000) + end, LocalBindPort: 1 + at }));
+      const proxy = { DestinationServiceName: "web", Upstreams };
+      return validateProxy({ kind: "connect-proxy", port: 1, connectNative: false, proxy });
+    };
+    assert.deepEqual(errorsOf(["x", "y"]), []);
+    assert.match(errorsOf(["x", "x"]).join(), /duplicates of \[type="service", name="a{4096}\.\.\."/);
+  });
+
+  it("two splits whose very long names differ only at the end are no duplicates", () => {
+    const parse = (ends: readonly string[]) => {
+      const Splits = ends.map((end) => ({ Service: "a".repeat(5000) + end, Weight: 50 }));
+      return parseEntry({ Kind: "service-splitter", Name: "web", Splits });
+    };
+    assert.equal(parse(["x", "y"]).Name, "web");
+    assert.throws(() => parse(["x", "x"]), /split destination occurs more than once/);
   });
 });
