@@ -75,7 +75,9 @@ export const gates = {
   },
   deno: {
     async "the sources pass deno check"() {
-      return run([await runtimePath("deno"), "check", "--quiet"]);
+      // Without these, Deno would also check what other jobs are writing into .build.
+      const folders = ["core", "adapters", "plugins", "playground", "tests"];
+      return run([await runtimePath("deno"), "check", "--quiet", ...folders]);
     },
     async "the sources pass deno lint"() {
       return run([await runtimePath("deno"), "lint", "--quiet"]);

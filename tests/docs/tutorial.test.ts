@@ -15,6 +15,8 @@ it("the commands in docs/tutorial.md work in a pseudo-terminal, and leave its mo
   assert.equal(mode.code, 0);
   for (const listing of listingsOf("docs/tutorial.md")) {
     await terminal.follow(listing);
-    assert.deepEqual(await terminal.type("stty -g"), mode, listing.code);
+    // Standard error may hold the shell's notice that a background job has ended.
+    const { printed } = await terminal.type("stty -g");
+    assert.equal(printed, mode.printed, listing.code);
   }
 });
