@@ -43,6 +43,20 @@ function responseOf(socket: Socket): Promise<string> {
 
 const attacker = (index: number) => `127.9.${Math.floor(index / 250)}.${(index % 250) + 1}`;
 
+/**
+ * Keeps HTTP connections open until the agent refuses one. It waits for each response, because a
+ * burst can exhaust Deno's descriptors before the agent sees it, which program/shortage covers.
+ */
+async function holdAllDescriptors(test: TestContext, agent: RunningAgent): Promise<void> {
+  for (let index = 0; index < 400; index++) {
+    const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: attacker(index) });
+    test.after(() => socket.destroy());
+    socket.write("GET /v1/status/leader HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    if ((await responseOf(socket)) !== "HTTP/1.1 200 OK") return;
+  }
+  assert.fail("the agent has accepted more connections than it has descriptors");
+}
+
 describe("a flood from many addresses", { skip: process.platform !== "linux" && "only Linux has all of 127.0.0.0/8" }, () => {
   const tokenForms = {
     "X-Consul-Token": ["", `X-Consul-Token: ${token}`],
@@ -83,10 +97,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
   it("a client can connect while a flood from many addresses holds all file descriptors", async (test) => {
     const agent = await startWithFewDescriptors(test);
 
-    const flood = [];
-    for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
-
-    assert.match(await Promise.race(flood.map(({ response }) => response)), /429|closed/);
+    await holdAllDescriptors(test, agent);
 
     const { response } = await watchKey(test, agent, "127.0.0.1", "", "Accept: */*");
     assert.equal((await agent.request("PUT", "/v1/kv/k", "v")).status, 200);
@@ -96,9 +107,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
   it("a DNS query over TCP gets a response while a flood at two other ports holds all file descriptors", async (test) => {
     const agent = await startWithFewDescriptors(test);
 
-    const flood = [];
-    for (let index = 0; index < 400; index++) flood.push(await watchKey(test, agent, attacker(index), "", "Accept: */*"));
-    await Promise.race(flood.map(({ response }) => response));
+    await holdAllDescriptors(test, agent);
     // HTTP leaves a few descriptors to the other ports.
     const idle = Array.from({ length: 30 }, (_, index) =>
       connect({ port: agent.ports.serfWan, host: "127.0.0.1", localAddress: attacker(400 + index) }),

@@ -31,8 +31,8 @@ it("the handler of `consul watch` writes to the command's terminal, and can open
 
 const isOnNode = (process.env["CONSUL_RUNTIME"] ?? "node") === "node";
 
-it("`nohup consul watch` survives SIGHUP", {
-  skip: missingTerminal() || (isOnNode && "Node resets ignored signals"),
+it("`nohup consul watch` survives SIGHUP, except on Node, which resets ignored signals", {
+  skip: missingTerminal(),
 }, async (test) => {
   const { type } = await openTerminal(test);
   const { printed } = await type(`cd $TMPDIR; ${consulPath} agent -dev >agent.log 2>&1 &
@@ -42,5 +42,6 @@ it("`nohup consul watch` survives SIGHUP", {
     kill -HUP $watch; ${consulPath} kv put a b >/dev/null
     until grep -q Value seen || ! kill -0 $watch; do sleep 0.1; done
     kill $watch; wait $watch; echo $?`);
-  assert.equal(printed, "0\n");
+  // 129 means that SIGHUP has ended it. docs/reference/differences.md states this limit.
+  assert.equal(printed, isOnNode ? "129\n" : "0\n");
 });
