@@ -100,13 +100,14 @@ it("LeftoverOutputs closes only the oldest output when it has too many, and does
 
 const hasPipes = process.platform === "linux";
 
-it("processes.run falls back to sockets if the shell does not provide a pipe in time", { skip: !hasPipes }, async () => {
+it("processes.run uses the runtime's own streams if the shell does not provide a pipe in time", { skip: !hasPipes }, async () => {
   const clock = new VirtualClock();
   const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
-  const argv = ["/bin/sh", "-c", "test -S /dev/stdout && echo socket"] as const;
+  // With the shell's pipe, both outputs would be the same file.
+  const argv = ["/bin/sh", "-c", "test /dev/stdout -ef /dev/stderr || echo separate"] as const;
   const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
   // No I/O happens before the timer fires.
   await clock.advance(5_000);
   const result = await running;
-  assert.equal(result.kind === "exited" && text(result.output), "socket\n");
+  assert.equal(result.kind === "exited" && text(result.output), "separate\n");
 });
