@@ -2,8 +2,9 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
+import { unmapIpv4 } from "../../core/types/client-network.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { fromSocketHost, sendAttemptsMax, toSocketHost } from "../node-api/datagrams.ts";
+import { sendAttemptsMax, toSocketHost } from "../node-api/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";
 import { bindErrorCode, socketErrorText } from "../node-api/go-errors.ts";
 
@@ -67,7 +68,7 @@ async function open(
       ...(reuse.reusePort || reuse.reuseAddr ? { flags: reusePort } : {}),
       socket: {
         data: (_socket, payload, port, host) =>
-          receive({ from: { host: fromSocketHost(host), port }, payload, receivedAt: clock.monotonic() } satisfies Packet),
+          receive({ from: { host: unmapIpv4(host), port }, payload, receivedAt: clock.monotonic() } satisfies Packet),
         // Reports that the other side refused a packet (ICMP). Datagrams promise no delivery, so
         // that is ignored.
         error: () => {},

@@ -20,7 +20,10 @@ export async function runConsul(options?: RunConsulOptions): Promise<void> {
   await runProgram(createRuntime({ gated: true }), options);
 }
 
-/** With the first listener of any signal, Deno would undo `nohup`. Only Linux tells about that. */
+/**
+ * `nohup` makes a process ignore SIGHUP, but Deno resets that when the first signal listener is
+ * added. Only Linux shows which signals are ignored.
+ */
 function keepIgnoringHangups(): void {
   // SIGHUP is the lowest bit of this hexadecimal mask.
   const isIgnored = /^SigIgn:.*[13579bdf]$/m.test(readOptionalText("/proc/self/status") ?? "");

@@ -4,6 +4,7 @@ import type { DatagramSocket, Datagrams, MulticastInterface, Packet } from "../.
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
+import { ipv4MappedPrefix, unmapIpv4 } from "../../core/types/client-network.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type BatchedSocket, SocketIoBatcher } from "../shared/batches.ts";
@@ -142,18 +143,12 @@ export async function exchange(
   }
 }
 
-const mappedPrefix = "::ffff:";
-
 /**
  * Converts an address for use with a socket that is bound to `local`. A socket that is bound to
  * "::" serves IPv4 as well, but writes such addresses as "::ffff:10.0.0.1".
  */
 export function toSocketHost(local: Address, host: string): string {
-  return local.host.includes(":") && net().isIPv4(host) ? mappedPrefix + host : host;
-}
-
-export function fromSocketHost(host: string): string {
-  return host.startsWith(mappedPrefix) && host.includes(".") ? host.slice(mappedPrefix.length) : host;
+  return local.host.includes(":") && net().isIPv4(host) ? ipv4MappedPrefix + host : host;
 }
 
 class NodeDatagramSocket implements DatagramSocket {
@@ -181,7 +176,7 @@ class NodeDatagramSocket implements DatagramSocket {
     socket.on("error", () => {});
     socket.on("message", (payload, from) => {
       if (this.#closed) return;
-      const packet = { from: { host: fromSocketHost(from.address), port: from.port }, payload, receivedAt: clock.monotonic() };
+      const packet = { from: { host: unmapIpv4(from.address), port: from.port }, payload, receivedAt: clock.monotonic() };
       if (batches === undefined) receive(packet);
       else batches.add(new BatchedPacket(this, packet));
     });

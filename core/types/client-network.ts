@@ -2,15 +2,21 @@
 
 export const loopbackNetwork = "127.0.0.0/8";
 
-/** Any local user can connect from all of 127.0.0.0/8, whereas programs use 127.0.0.1. */
-export function isUnusualLoopback(host: string): boolean {
-  const address = unmapped(host);
+/**
+ * True for an address in 127.0.0.0/8 other than 127.0.0.1. Ordinary programs connect from
+ * 127.0.0.1, but any local user can choose the others.
+ */
+export function isSecondaryLoopback(host: string): boolean {
+  const address = unmapIpv4(host);
   return address.startsWith("127.") && address !== "127.0.0.1";
 }
 
-/** A listener at "::" reports an IPv4 peer as "::ffff:10.0.0.1". */
-function unmapped(host: string): string {
-  return host.startsWith("::ffff:") && host.includes(".") ? host.slice("::ffff:".length) : host;
+/** A socket that is bound to "::" writes an IPv4 address as "::ffff:10.0.0.1". */
+export const ipv4MappedPrefix = "::ffff:";
+
+/** Returns an IPv4-mapped address as plain IPv4, and any other address unchanged. */
+export function unmapIpv4(host: string): string {
+  return host.startsWith(ipv4MappedPrefix) && host.includes(".") ? host.slice(ipv4MappedPrefix.length) : host;
 }
 
 const ipv6GroupsCount = 8;
@@ -20,8 +26,8 @@ const ipv6GroupsCount = 8;
  * machine can use a whole /64. `host` is written as a socket reports it.
  */
 export function networksOf(host: string): readonly string[] {
-  if (isUnusualLoopback(host)) return [loopbackNetwork];
-  if (!unmapped(host).includes(":")) return [];
+  if (isSecondaryLoopback(host)) return [loopbackNetwork];
+  if (!unmapIpv4(host).includes(":")) return [];
 
   const [head = [], tail = []] = host.split("::").map((part) => (part === "" ? [] : part.split(":")));
   const zeros = Array.from({ length: ipv6GroupsCount - head.length - tail.length }, () => "0");

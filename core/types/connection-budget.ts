@@ -22,8 +22,8 @@ const addressBytesMax = 256 * 1024 * 1024;
 /** Verified peers give way only if they hold so many times as much as all the others. */
 const verifiedWeight = 4;
 /**
- * A port gives up file descriptors only to one that holds so many times less. That keeps each port
- * reachable, but a flood at one port closes few connections at another.
+ * A new connection takes a file descriptor from another port only if that port uses this many times
+ * as much memory. So every port stays reachable, and a flood closes few connections at other ports.
  */
 const largerPortFactor = 16;
 /**
@@ -171,9 +171,8 @@ export class Account implements ConnectionAccount {
    * descriptor in this way without closing a verified one. False if there is no such peer.
    */
   evictLargerPeer(): boolean {
-    const { ports, peers } = this.#shares();
-    const port = ports.at(-1);
-    const largerPeer = peers.map((share) => share.largerSibling(share.bytes)).find((larger) => larger !== undefined);
+    const [, port, ...networksAndAddress] = this.#shares();
+    const largerPeer = networksAndAddress.map((share) => share.largerSibling(share.bytes)).find((larger) => larger !== undefined);
     const larger = largerPeer ?? port?.largerSibling((largerPortFactor - 1) * port.bytes);
     if (larger !== undefined) Account.#evictFrom(larger);
     return larger !== undefined;
@@ -191,9 +190,9 @@ export class Account implements ConnectionAccount {
     for (const listener of this.#closeListeners?.splice(0) ?? []) void Promise.resolve().then(listener);
   }
 
-  #addressIn(peers: Usage): Usage {
+  #addressIn(group: Usage): Usage {
     const { port, host } = this.#owner;
-    let parent = peers.child(port);
+    let parent = group.child(port);
     for (const network of networksOf(host)) parent = parent.child(network);
     return parent.child(host);
   }
@@ -220,12 +219,12 @@ export class Account implements ConnectionAccount {
 
   /** Finds the share that must give way so that this connection can take `length`. */
   #findLargerShare(length: number): Usage | undefined {
-    const { ports, peers } = this.#shares();
-    for (const share of ports) {
-      const larger = share.largerSibling(length);
+    const [group, port, ...networksAndAddress] = this.#shares();
+    for (const share of [group, port]) {
+      const larger = share?.largerSibling(length);
       if (larger !== undefined) return larger;
     }
-    for (const share of peers) {
+    for (const share of networksAndAddress) {
       // Peers of about the same size would close each other's connections without end.
       const larger = share.largerSibling(share.bytes + length);
       if (larger !== undefined) return larger;
@@ -234,13 +233,13 @@ export class Account implements ConnectionAccount {
   }
 
   /**
-   * The shares that contain this connection, from the widest on. `ports` has all verified or
-   * unverified peers, and those at its port. `peers` has its networks and its address.
+   * The shares that contain this connection, widest first: its group (verified or unverified), its
+   * port, its networks if it has any, and its address. Empty once the connection is closed.
    */
-  #shares(): { readonly ports: readonly Usage[]; readonly peers: readonly Usage[] } {
+  #shares(): readonly Usage[] {
     const shares: Usage[] = [];
     for (let share = this.#usage?.parent; share?.parent !== undefined; share = share.parent) shares.unshift(share);
-    return { ports: shares.slice(0, 2), peers: shares.slice(2) };
+    return shares;
   }
 
   static #evictFrom(usage: Usage): void {

@@ -82,7 +82,7 @@ export const multiTurnFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOn
 export const singleTurnFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilterLimits: StepLimits = { steps: 4_000_000, stepsAtOnce };
-/** A whole event has at most as many bytes, so no longer filter could be sent. */
+/** A whole event may have only 512 bytes, so a longer filter could never be sent. */
 export const eventFilterLengthMax = 512;
 /** For all filters of a Serf query, which every member applies at once. */
 export const serfQueryFilterLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce };

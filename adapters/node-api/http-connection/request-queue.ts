@@ -1,6 +1,6 @@
 import { type Clock, runSoon } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { isUnusualLoopback, loopbackNetwork } from "../../../core/types/client-network.ts";
+import { isSecondaryLoopback, loopbackNetwork } from "../../../core/types/client-network.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The time that handlers get in one iteration of the event loop, before further requests wait. */
@@ -43,7 +43,7 @@ export class RequestQueue {
   /** Resolves in a turn of `address`. Rejects with the reason of `cancel`. */
   wait(address: string, cancel: Cancel): Promise<void> {
     if (cancel.aborted) return Promise.reject(cancel.reason);
-    const host = isUnusualLoopback(address) ? loopbackNetwork : address;
+    const host = isSecondaryLoopback(address) ? loopbackNetwork : address;
     return new Promise((resolve, reject) => {
       const client = this.#clients.get(host) ?? { requests: new Set(), debt: 0 };
       const leave = (): void => {

@@ -62,7 +62,7 @@ const nodesWithoutScaling = 128;
 const callsMax = 8;
 /** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
 const batchBytesMax = 32 * 1024;
-/** The checks that are sent together with their service. Any others follow in batches. */
+/** The total size of the checks that are sent with their service. Any others follow in batches. */
 const serviceChecksBytesMax = 256 * 1024;
 /** Servers answer so if a token without node:write removes something that is gone already. */
 const alreadyGone = /Unknown (service|check)/;

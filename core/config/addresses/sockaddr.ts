@@ -51,13 +51,15 @@ export function expandTemplate(text: string, host: NetworkInterfaceSource): Temp
 
 /** Actions of these kinds depend on each other, so they cannot be expanded one by one. */
 const compoundAction = /\{\{[-\s]*(?:if\b|with\b|range\b|\$)/;
+/** Matches each pair of braces that is not a comment. */
+const singleAction = /\{\{(?![-\s]*\/\*).*?\}\}/gs;
 
 /**
  * Returns the actions of `text` that yield nothing, as `{{ GetInterfaceIP "eth9" }}` does on most
  * machines. A template with a condition, a loop or a variable is judged as a whole.
  */
 export function findEmptyTemplates(text: string, host: NetworkInterfaceSource): readonly string[] {
-  const templates = compoundAction.test(text) ? [text] : (text.match(/\{\{(?![-\s]*\/\*).*?\}\}/gs) ?? []);
+  const templates = compoundAction.test(text) ? [text] : (text.match(singleAction) ?? []);
   return templates.filter((template) => {
     const expanded = expandTemplate(template, host);
     return expanded.kind === "text" && expanded.text.trim() === "";
