@@ -1,8 +1,8 @@
+import { unmapIpv4 } from "../../core/limits/client-network.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { unmapIpv4 } from "../../core/types/client-network.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { sendAttemptsMax, toSocketHost } from "../node-api/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";

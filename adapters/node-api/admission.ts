@@ -1,5 +1,5 @@
-import type { Account, AccountOwner, ConnectionBudget } from "../../core/types/connection-budget.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
+import type { Account, AccountOwner, ConnectionBudget } from "../../core/limits/connection-budget.ts";
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
 /**

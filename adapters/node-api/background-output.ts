@@ -4,11 +4,12 @@
  *
  *   text ──► LineQueue (bounded) ──► as much as the sink takes now ──► try again a little later
  */
+
+import { type DequeuedLines, LineQueue } from "../../core/limits/line-queue.ts";
+import { RateLimit } from "../../core/limits/rate-limit.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
-import { RateLimit } from "../../core/time/rate-limit.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type DequeuedLines, LineQueue } from "../../core/types/waiting-lines.ts";
 
 /** Where output goes. */
 export interface OutputSink {

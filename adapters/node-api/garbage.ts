@@ -1,5 +1,5 @@
+import type { DemandListener } from "../../core/limits/connection-budget.ts";
 import type { Memory } from "../../core/ports/memory.ts";
-import type { DemandListener } from "../../core/types/connection-budget.ts";
 
 /** The memory in use is measured whenever the connections have asked for so much. */
 const demandBetweenMeasurements = 4 * 1024 * 1024;

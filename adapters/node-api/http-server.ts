@@ -1,15 +1,15 @@
 import type { Server, Socket } from "node:net";
+import type { ConnectionAccount } from "../../core/limits/connection-budget.ts";
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { SharedTurns } from "../../core/limits/turns.ts";
+import { capSlotsByDescriptors } from "../../core/limits/unauthenticated.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import type { Http2 } from "../../core/ports/http2.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { SharedTurns } from "../../core/time/turns.ts";
-import { capSlotsByDescriptors } from "../../core/time/unauthenticated.ts";
-import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { SocketIoBatcher } from "../shared/batches.ts";
 import type { ConnectionAdmission } from "./admission.ts";
@@ -82,7 +82,7 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
  * between requests and the reading of an answer may take, and for the
  * connections of one client (http-connection/clients.ts). Memory is charged to the account of each
- * connection (core/types/connection-budget.ts).
+ * connection (core/limits/connection-budget.ts).
  */
 export function createHttpServer(
   clock: Clock,

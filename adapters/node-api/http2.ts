@@ -9,13 +9,13 @@
  */
 import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
+import { bufferOverheadBytes, type ConnectionAccount, unlimitedAccount } from "../../core/limits/connection-budget.ts";
+import { SharedTurns } from "../../core/limits/turns.ts";
 import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../core/ports/http2.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
-import { SharedTurns } from "../../core/time/turns.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { bufferOverheadBytes, type ConnectionAccount, unlimitedAccount } from "../../core/types/connection-budget.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";

@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
-import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
-import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
-import { meteredHandshake } from "../../core/time/metered-handshake.ts";
+import type { ConnectionAccount } from "../../core/limits/connection-budget.ts";
+import { meteredHandshake } from "../../core/limits/metered-handshake.ts";
 import {
   capSlotsByDescriptors,
   handshakeCost,
@@ -9,9 +8,10 @@ import {
   TimeBudget,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
-} from "../../core/time/unauthenticated.ts";
+} from "../../core/limits/unauthenticated.ts";
+import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
+import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { utf8 } from "../../core/types/bytes.ts";
-import type { ConnectionAccount } from "../../core/types/connection-budget.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { handshake, handshakeTimeoutOf } from "./tls.ts";
 

@@ -7,6 +7,7 @@
  */
 import type { DnsResolver } from "../../core/dns/names.ts";
 import { proxyFromEnvironment } from "../../core/go/http-proxy.ts";
+import { ConnectionBudget, connectionBytesMax } from "../../core/limits/connection-budget.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
@@ -22,7 +23,6 @@ import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { LogLevel, LogMonitor } from "../../core/ports/telemetry.ts";
-import { ConnectionBudget, connectionBytesMax } from "../../core/types/connection-budget.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
+import { bufferOverheadBytes, type ConnectionAccount, pausedSocketBytes } from "../../core/limits/connection-budget.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { PeerCertificate, SecureStream } from "../../core/ports/streams.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { bufferOverheadBytes, type ConnectionAccount, pausedSocketBytes } from "../../core/types/connection-budget.ts";
 import { AgentError, assert } from "../../core/types/errors.ts";
 import { goErrorText } from "./go-errors.ts";
 

@@ -9,8 +9,8 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
+import { LruCache } from "../../core/limits/lru-cache.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
-import { LruCache } from "../../core/types/lru-cache.ts";
 import { deepEqual } from "../../core/types/same.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";

@@ -12,12 +12,13 @@
  * a negative number none). Consul removes whatever looks like "my-*.txt". Here the middle must be
  * digits, so that the files of another agent called "my-other.txt" are safe.
  */
+
+import { LineQueue } from "../../core/limits/line-queue.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { LineQueue } from "../../core/types/waiting-lines.ts";
 
 export interface LogFileOptions {
   /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */

@@ -1,7 +1,8 @@
 /** Remembers the permissions that this agent lately denied, for `consul acl suggest`. */
+
+import { LruCache } from "../limits/lru-cache.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Millis } from "../types/ids.ts";
-import { LruCache } from "../types/lru-cache.ts";
 import { isNamedResource, type Permission } from "./authorizer.ts";
 
 /** Each token has its own room, so that a noisy one cannot push out the denials of the others. */

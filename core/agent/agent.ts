@@ -37,6 +37,7 @@ import type { Change } from "../catalog/model/changes.ts";
 import { type AgentConfig, effectiveNodeMeta, type ListenAddress } from "../config/config.ts";
 import { keyOfField, planReload } from "../config/reload.ts";
 import { decodedServiceTags } from "../endpoints/wire/service-list.ts";
+import { CacheBudget } from "../limits/cache-budget.ts";
 import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
@@ -47,7 +48,6 @@ import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "
 import { withTimeout } from "../time/with-timeout.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { CacheBudget } from "../types/cache-budget.ts";
 import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";

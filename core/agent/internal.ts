@@ -239,6 +239,12 @@ export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts
 export { JsonError, parseJson, parseLiteralJsonBody } from "../go/json.ts";
 export { atoi, parseUint64 } from "../go/numbers.ts";
 export { goQuote } from "../go/text.ts";
+export { FairSemaphore } from "../limits/fair-semaphore.ts";
+export { LruCache } from "../limits/lru-cache.ts";
+export { filterBudget } from "../limits/step-budget.ts";
+export { type SharedTurns, Turns } from "../limits/turns.ts";
+export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";
+export { jsonBodyLimits } from "../limits/work-limits.ts";
 export { repairApi } from "../plugin/plugin.ts";
 export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
@@ -252,14 +258,8 @@ export {
   randomBelow,
   shuffle,
 } from "../ports/mod.ts";
-export { type SharedTurns, Turns } from "../time/turns.ts";
-export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../time/unauthenticated.ts";
-export { filterBudget } from "../types/budget.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
 export { badRequest, rejected } from "../types/errors.ts";
-export { FairSemaphore } from "../types/fair-semaphore.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
-export { LruCache } from "../types/lru-cache.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
-export { jsonBodyLimits } from "../types/work-limits.ts";

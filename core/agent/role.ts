@@ -13,12 +13,12 @@ import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { StoreApi } from "../api/store.ts";
 import type { AgentConfig } from "../config/config.ts";
+import type { CacheBudget } from "../limits/cache-budget.ts";
 import type { InternalContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
-import type { CacheBudget } from "../types/cache-budget.ts";
 import type { StringMap } from "../types/json.ts";
 import type { MembersOptions } from "./members/members.ts";
 

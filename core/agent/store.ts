@@ -21,9 +21,9 @@ import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
 import { requireValidCommand } from "../catalog/model/validate-command.ts";
 import type { AgentConfig } from "../config/config.ts";
+import { RateLimit } from "../limits/rate-limit.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
-import { RateLimit } from "../time/rate-limit.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Reboot } from "./local/reboot.ts";
 

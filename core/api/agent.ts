@@ -15,8 +15,8 @@
 
 import type { Change } from "../catalog/model/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
+import type { CacheBudget } from "../limits/cache-budget.ts";
 import type { AgentTls } from "../tls/tls.ts";
-import type { CacheBudget } from "../types/cache-budget.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";

@@ -17,9 +17,9 @@ import {
 } from "../catalog/model/changes.ts";
 import type { QueryOf, ResultItemOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
+import { Turns } from "../limits/turns.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
-import { Turns } from "../time/turns.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, type ErrorCode, isServerOutageError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";

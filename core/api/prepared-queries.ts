@@ -17,9 +17,9 @@ import type { CheckServiceNode } from "../catalog/model/records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
 import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { parseDuration } from "../go/duration.ts";
+import { preparedQueryJsonLengthMax, preparedQueryNameLengthMax, queryRegexpLengthMax } from "../limits/work-limits.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
 import { AgentError, rejected } from "../types/errors.ts";
-import { preparedQueryJsonLengthMax, preparedQueryNameLengthMax, queryRegexpLengthMax } from "../types/work-limits.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
 
 export interface QueryExecutor {

@@ -31,9 +31,9 @@
  * Tests: tests/core/catalog, tests/cases/catalog.
  */
 
+import { writeTxnTreesMax } from "../limits/work-limits.ts";
 import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { writeTxnTreesMax } from "../types/work-limits.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";
 import { checkCommandLimits } from "./apply/command-limits.ts";

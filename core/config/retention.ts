@@ -1,7 +1,7 @@
 /** The sections `changes` and `kv_history`: how much history the servers keep. */
 import type { Retention } from "../catalog/model/changes.ts";
 import { goQuote } from "../go/text.ts";
-import { historyPrefixesMax, retainedChangesMax, retainedHistoryBytesMax, versionsPerKeyMax } from "../types/work-limits.ts";
+import { historyPrefixesMax, retainedChangesMax, retainedHistoryBytesMax, versionsPerKeyMax } from "../limits/work-limits.ts";
 import { configError, type Values } from "./schema/values.ts";
 
 /** Throws `config-invalid`. */

@@ -2,9 +2,9 @@
 import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
+import { chainStepsMax, splitterDepthMax } from "../limits/work-limits.ts";
 import { type AgentError, rejected } from "../types/errors.ts";
 import { isZeroValue, withoutEmpty } from "../types/json.ts";
-import { chainStepsMax, splitterDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, HeaderModifiers, ResolverTarget, Route, Split } from "./config-entries.ts";
 import {
   type ChainNode,

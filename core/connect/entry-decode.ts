@@ -5,11 +5,11 @@
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { formatMultiError, goQuote, setOwnProperty, toWellFormed } from "../go/text.ts";
+import { freeFormDepthMax } from "../limits/work-limits.ts";
 import { type Shape, type StructShape, zeroOf } from "../schema/schema.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 import { isObject, isZeroValue, type Json, type JsonObject } from "../types/json.ts";
 import { deepEqual } from "../types/same.ts";
-import { freeFormDepthMax } from "../types/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, unsupportedEntryKinds } from "./entry-schema.ts";
 

@@ -3,12 +3,12 @@
  * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
  */
 import { formatMultiError, goQuote } from "../go/text.ts";
+import { intentionsBytesMax, intentionsPerDestinationMax } from "../limits/work-limits.ts";
 import type { Shape } from "../schema/schema.ts";
 import { exceedsUtf8Length, fromBase64 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
 import { foldCase } from "../types/names.ts";
-import { intentionsBytesMax, intentionsPerDestinationMax } from "../types/work-limits.ts";
 import {
   type ConfigEntry,
   canonicalEntryName,

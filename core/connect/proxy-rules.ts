@@ -3,8 +3,8 @@
  * Reports all violations together, in Consul's words.
  */
 import { goQuote } from "../go/text.ts";
+import { freeFormDepthMax } from "../limits/work-limits.ts";
 import { isDeeperThan, isObject, type JsonObject } from "../types/json.ts";
-import { freeFormDepthMax } from "../types/work-limits.ts";
 
 /** A definition at an agent, or a service for the catalog. */
 interface Service {

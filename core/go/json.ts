@@ -3,10 +3,11 @@
  * but explains failures differently on each engine, and clients and operators see these
  * explanations.
  */
+
+import { type JsonLimits, jsonBodyLimits, smallObjectFieldsMax } from "../limits/work-limits.ts";
 import { type Bytes, text } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 import type { ExactJson, Json } from "../types/json.ts";
-import { type JsonLimits, jsonBodyLimits, smallObjectFieldsMax } from "../types/work-limits.ts";
 import { stringEnd } from "./json-write.ts";
 import { goQuote, setOwnProperty, toWellFormed } from "./text.ts";
 

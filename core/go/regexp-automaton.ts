@@ -10,7 +10,7 @@
  * the same and calls it a lazy DFA. When the tables are full, everything is forgotten, and restarts
  * from the current state.
  */
-import type { StepBudget } from "../types/budget.ts";
+import type { StepBudget } from "../limits/step-budget.ts";
 import type { Assertion } from "./regexp-parser.ts";
 import type { Instruction } from "./regexp-program.ts";
 import { type CodeSet, hasCodePoint, lookupSteps } from "./regexp-sets.ts";

@@ -3,7 +3,7 @@
  * their priority, and never tries an instruction twice at one position. So time and memory are at
  * most the size of the program times the length of the text: this is for short texts.
  */
-import type { StepBudget } from "../types/budget.ts";
+import type { StepBudget } from "../limits/step-budget.ts";
 import { assertionHolds } from "./regexp-automaton.ts";
 import type { Instruction } from "./regexp-program.ts";
 import { hasCodePoint, lookupSteps } from "./regexp-sets.ts";

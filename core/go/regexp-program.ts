@@ -4,7 +4,7 @@
  *
  *   a(b|c)*    0: a   1: fork 2, 7   2: fork 3, 5   3: b   4: go to 6   5: c   6: go to 1   7: match
  */
-import { regexpExpandedPartsMax, regexpInstructionsMax } from "../types/work-limits.ts";
+import { regexpExpandedPartsMax, regexpInstructionsMax } from "../limits/work-limits.ts";
 import type { Assertion, RegexSyntaxTree } from "./regexp-parser.ts";
 import type { CodeSet } from "./regexp-sets.ts";
 

@@ -24,8 +24,8 @@
  *
  * tests/fuzz/regexp-re2js.test.ts compares both engines on generated patterns and texts.
  */
-import { type StepBudget, searchSteps } from "../types/budget.ts";
-import { regexpLengthMax } from "../types/work-limits.ts";
+import { type StepBudget, searchSteps } from "../limits/step-budget.ts";
+import { regexpLengthMax } from "../limits/work-limits.ts";
 import { Automaton } from "./regexp-automaton.ts";
 import { findGroups } from "./regexp-groups.ts";
 import { type RequiredLiterals, requiredLiteralsOf } from "./regexp-literals.ts";

@@ -58,11 +58,11 @@ export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts
 
 // Time, cancellation and long work.
 
+export { RateLimit } from "../limits/rate-limit.ts";
+export { inTurns, piecesInTurns } from "../limits/turns.ts";
 export { pause } from "../ports/clock.ts";
 export { abortWith, CancelSource } from "../time/cancel-source.ts";
 export { mapConcurrently } from "../time/map-concurrently.ts";
-export { RateLimit } from "../time/rate-limit.ts";
-export { inTurns, piecesInTurns } from "../time/turns.ts";
 export { withTimeout } from "../time/with-timeout.ts";
 export { type Cancel, cancelledError } from "../types/cancel.ts";
 export type { EpochMillis, Millis } from "../types/ids.ts";

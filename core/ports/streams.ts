@@ -1,6 +1,6 @@
+import type { ConnectionAccount, ConnectionBudget } from "../limits/connection-budget.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { ConnectionAccount, ConnectionBudget } from "../types/connection-budget.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Address } from "./net.ts";
 

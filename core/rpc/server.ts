@@ -11,26 +11,26 @@ import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-b
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import { type Clock, pauseAwareClock } from "../ports/clock.ts";
-import { type Address, formatAddress } from "../ports/net.ts";
-import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
-import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
-import { CancelSource } from "../time/cancel-source.ts";
-import { meteredHandshake } from "../time/metered-handshake.ts";
-import { SharedTurns } from "../time/turns.ts";
+import { type ConnectionAccount, unlimitedAccount } from "../limits/connection-budget.ts";
+import { FairSemaphore } from "../limits/fair-semaphore.ts";
+import { meteredHandshake } from "../limits/metered-handshake.ts";
+import { SharedTurns } from "../limits/turns.ts";
 import {
   capSlotsByDescriptors,
   handshakeCost,
   TimeBudget,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
-} from "../time/unauthenticated.ts";
+} from "../limits/unauthenticated.ts";
+import { type Clock, pauseAwareClock } from "../ports/clock.ts";
+import { type Address, formatAddress } from "../ports/net.ts";
+import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
+import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
+import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
-import { type ConnectionAccount, unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
-import { FairSemaphore } from "../types/fair-semaphore.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";

@@ -17,11 +17,11 @@
  */
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
+import { SharedTurns } from "../limits/turns.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import { SharedTurns } from "../time/turns.ts";
 import { type Bytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import { AgentError, assert } from "../types/errors.ts";

@@ -1,7 +1,7 @@
 import { compileRegex } from "../go/regexp.ts";
-import { StepBudget } from "../types/budget.ts";
+import { StepBudget } from "../limits/step-budget.ts";
+import { serfQueryFilterLimits } from "../limits/work-limits.ts";
 import type { Millis } from "../types/ids.ts";
-import { serfQueryFilterLimits } from "../types/work-limits.ts";
 import type { Member } from "./member.ts";
 import { type Query, type QueryResponse, responseFlags } from "./messages.ts";
 

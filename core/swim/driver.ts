@@ -4,18 +4,18 @@
  */
 import { BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
+import { unlimitedAccount } from "../limits/connection-budget.ts";
+import { FairSemaphore } from "../limits/fair-semaphore.ts";
+import { inTurns, SharedTurns, Turns } from "../limits/turns.ts";
+import { UnauthenticatedSlots } from "../limits/unauthenticated.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { inTurns, SharedTurns, Turns } from "../time/turns.ts";
-import { UnauthenticatedSlots } from "../time/unauthenticated.ts";
 import { emptyBytes } from "../types/bytes.ts";
-import { unlimitedAccount } from "../types/connection-budget.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
-import { FairSemaphore } from "../types/fair-semaphore.ts";
 import type { Millis } from "../types/ids.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
 import type { Keyring } from "./keyring.ts";

@@ -7,7 +7,7 @@ import { Fields } from "../codec/fields.ts";
 import { lzwEncodeInSteps } from "../codec/lzw.ts";
 import { encode, Malformed } from "../codec/msgpack.ts";
 import { type ByteSource, sourceFromBytes, ValueReader } from "../codec/value-stream.ts";
-import type { Turns } from "../time/turns.ts";
+import type { Turns } from "../limits/turns.ts";
 import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { type EncryptionContext, encryptionOverhead, open, seal, sendingKey } from "./encryption.ts";

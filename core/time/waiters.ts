@@ -10,13 +10,14 @@
  * The owner of the entries decides when an entry has an answer, and how waiters end whose deadline
  * has passed.
  */
+
+import { Turns } from "../limits/turns.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
 import { type Cancel, cancelledError } from "../types/cancel.ts";
 import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { type DeadlineEntry, DeadlineQueue } from "./deadlines.ts";
-import { Turns } from "./turns.ts";
 
 /**
  * How many callers may wait at the same time by default. Each of them needs a few hundred bytes.

@@ -1,6 +1,6 @@
 /**
  * Work that can pause: a generator that yields wherever other work may have its turn. Short work is
- * finished at once, long work in turns (core/time/turns.ts).
+ * finished at once, long work in turns (core/limits/turns.ts).
  */
 export type Steps<Result> = Generator<undefined, Result, undefined>;
 

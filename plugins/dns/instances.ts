@@ -9,12 +9,12 @@
 import { memoizeByRow } from "../../core/catalog/model/memoize-by-row.ts";
 import type { CheckServiceNode, NodeRecord, ServiceFields } from "../../core/catalog/model/records.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { LruCache } from "../../core/limits/lru-cache.ts";
+import { inTurns } from "../../core/limits/turns.ts";
+import { singleTurnRowsMax } from "../../core/limits/work-limits.ts";
 import type { Clock } from "../../core/ports/mod.ts";
-import { inTurns } from "../../core/time/turns.ts";
 import { type Bytes, toHex } from "../../core/types/bytes.ts";
-import { LruCache } from "../../core/types/lru-cache.ts";
 import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/types/steps.ts";
-import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, isNameLengthValid } from "./message.ts";
 import { addressMatchesQueryType, addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes } from "./records.ts";

@@ -8,9 +8,9 @@
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { inTurns } from "../../core/limits/turns.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
 import { randomBelow } from "../../core/ports/random.ts";
-import { inTurns } from "../../core/time/turns.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
 import { finish } from "../../core/types/steps.ts";

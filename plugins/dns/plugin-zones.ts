@@ -1,7 +1,8 @@
 /** Calls the zones that plugins have added, within limits on time and concurrency. */
+
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import type { Clock, Metrics } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { ZoneExtension } from "./extension.ts";
 import { recordTypeName } from "./message.ts";

@@ -1,10 +1,10 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
 import type { AgentApi } from "../../core/api/agent.ts";
+import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";

@@ -7,18 +7,18 @@
 
 import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
-import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
-import { SharedTurns } from "../../core/time/turns.ts";
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { SharedTurns } from "../../core/limits/turns.ts";
 import {
   capSlotsByDescriptors,
   handshakeCost,
   publicListenerCpuShare,
   TimeBudget,
   UnauthenticatedSlots,
-} from "../../core/time/unauthenticated.ts";
+} from "../../core/limits/unauthenticated.ts";
+import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { FairSemaphore } from "../../core/types/fair-semaphore.ts";
 
 /** The maximum number of open connections. A further one takes the place of an old one. */
 const connectionsMax = 1024;

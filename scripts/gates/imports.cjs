@@ -11,8 +11,15 @@ const notOfProviders = "(?:(?:plugin|source|options|built-in)[.]ts|rendezvous/(?
 const ofProviders = `^plugins/auto-join/(?!${notOfProviders})`;
 
 const rows = Object.values(layers).flat();
-const pattern = (part) =>
-  part.endsWith(".ts") ? part.replaceAll(".", "[.]") : part.startsWith("plugins/") ? `${part}/` : `${part}/(?!role[.]ts)[^/]+$`;
+const singleFiles = rows.flat().filter((part) => part.endsWith(".ts"));
+const filePattern = (file) => file.replaceAll(".", "[.]");
+function pattern(part) {
+  if (part.endsWith(".ts")) return filePattern(part);
+  if (part.startsWith("plugins/")) return `${part}/`;
+  // A file that is a part of its own does not belong to its folder.
+  const excluded = singleFiles.filter((file) => file.startsWith(`${part}/`)).map((file) => `(?!${filePattern(file)})`);
+  return `${excluded.join("")}${part}/[^/]+$`;
+}
 // The pattern of no folders must match no path.
 const within = (folders) => `^(?:${folders.map(pattern).join("|") || "$"})`;
 const oneWay = rows.flatMap((folders, at) =>
@@ -47,13 +54,19 @@ module.exports = {
       { pathNot: "^core/|node_modules/(cbor-x|sorted-btree)/" },
     ),
     rule("only the agent knows its own folders", { path: "^core/(?!agent/)" }, { path: "^core/agent/" }),
-    rule("the catalog sees no port", { path: "^core/catalog/" }, { path: "^core/(ports|time)/" }),
+    rule(
+      "the catalog sees no port",
+      { path: "^core/catalog/" },
+      { path: "^core/(ports/|time/|limits/(turns|unauthenticated|metered-handshake)[.]ts)" },
+    ),
     rule(
       "runtimes know only ports",
       {
         path: "^adapters/(?!compose/|plugin/|edge/|storage/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
       },
-      { path: "^(core/(?!ports/|types/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))" },
+      {
+        path: "^(core/(?!ports/|types/|limits/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))",
+      },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
     rule("the page's parts look down", { path: `${page}parts/` }, { path: `${page}(?!base/|parts/)` }),
@@ -75,7 +88,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|limits|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

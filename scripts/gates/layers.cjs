@@ -22,8 +22,10 @@ const optional = [...builtInFeatures, ...publicOnly];
 const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
+    ["core/ports/clock.ts"],
+    ["core/limits"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
-    ["core/time", "core/schema"],
+    ["core/time", "core/limits/metered-handshake.ts", "core/schema"],
     ["core/dns", "core/hcl", "core/connect"],
     ["core/connect/mesh"],
   ],

@@ -1,7 +1,7 @@
 /** Prepared queries beyond the comparison with Consul: ACLs, order, limits and long answers. */
 
 import { after, before } from "node:test";
-import { singleTurnRowsMax } from "../../core/types/work-limits.ts";
+import { singleTurnRowsMax } from "../../core/limits/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

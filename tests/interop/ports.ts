@@ -7,9 +7,9 @@ import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../core/serf/pool.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { freePort } from "./peers.ts";
 

@@ -4,7 +4,7 @@ import { connect, type Socket } from "node:net";
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
+import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 

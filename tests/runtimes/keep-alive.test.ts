@@ -8,7 +8,7 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
 import { createStreams } from "../../adapters/node-api/streams.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
+import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 import { waitFor } from "../support/wait-limit.ts";

@@ -1,11 +1,11 @@
 /** A pause of a listener does not make the handshakes of its clients time out. */
 import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
 import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
-import { ConnectionBudget } from "../../core/types/connection-budget.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, itWithCleanup as it } from "../support/harness.ts";

@@ -5,9 +5,9 @@ import { createClock } from "../../adapters/node-api/clock.ts";
 import { HttpConnection, type SharedServerContext } from "../../adapters/node-api/http-connection/http-connection.ts";
 import { RequestQueue } from "../../adapters/node-api/http-connection/request-queue.ts";
 import { SocketIoBatcher } from "../../adapters/shared/batches.ts";
-import { SharedTurns } from "../../core/time/turns.ts";
+import { unlimitedAccount } from "../../core/limits/connection-budget.ts";
+import { SharedTurns } from "../../core/limits/turns.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
-import { unlimitedAccount } from "../../core/types/connection-budget.ts";
 import { assert } from "./harness.ts";
 
 /** The body is in Latin-1. The names of headers are in lower case. */

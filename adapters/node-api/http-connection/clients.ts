@@ -1,6 +1,6 @@
+import type { Account, ConnectionAccount } from "../../../core/limits/connection-budget.ts";
+import type { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { Account, ConnectionAccount } from "../../../core/types/connection-budget.ts";
-import type { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const slotsShareMax = 31 / 32;

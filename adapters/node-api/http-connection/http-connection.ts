@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
+import { bufferOverheadBytes, pausedSocketBytes } from "../../../core/limits/connection-budget.ts";
+import type { SharedTurns } from "../../../core/limits/turns.ts";
 import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import type { SharedTurns } from "../../../core/time/turns.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { bufferOverheadBytes, pausedSocketBytes } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { BatchedSocket, SocketIoBatcher } from "../../shared/batches.ts";

@@ -1,6 +1,6 @@
+import { isSecondaryLoopback, loopbackNetwork } from "../../../core/limits/client-network.ts";
 import { type Clock, runSoon } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { isSecondaryLoopback, loopbackNetwork } from "../../../core/types/client-network.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 /** The time that handlers get in one iteration of the event loop, before further requests wait. */

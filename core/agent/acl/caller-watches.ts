@@ -3,8 +3,8 @@
  * token share one check and one timer.
  */
 import type { Caller } from "../../acl/acl.ts";
+import { inTurns } from "../../limits/turns.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
-import { inTurns } from "../../time/turns.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
 

@@ -7,18 +7,18 @@ import { legacyTokenRules, tokenRulesInDatacenter } from "../../acl/grants.ts";
 import type { PolicyRecord, TokenRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import type { Clock, Crypto } from "../../ports/mod.ts";
-import { SerialQueue } from "../../time/turns.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
-import { AgentError } from "../../types/errors.ts";
-import { LruCache } from "../../types/lru-cache.ts";
-import { finish, type Steps } from "../../types/steps.ts";
+import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
+import { SerialQueue } from "../../limits/turns.ts";
 import {
   aclIdentityCharacterCost,
   pendingAclCompilationsMax,
   singleTurnAclRulesLengthMax,
   tokenRulesCharactersMax,
-} from "../../types/work-limits.ts";
+} from "../../limits/work-limits.ts";
+import type { Clock, Crypto } from "../../ports/mod.ts";
+import { AgentError } from "../../types/errors.ts";
+import { finish, type Steps } from "../../types/steps.ts";
 
 const compiledMax = 4096;
 const compiledBytesPerCharacter = 8;

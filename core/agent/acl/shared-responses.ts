@@ -7,8 +7,8 @@
  */
 import type { ReadMeta, SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
-import { LruCache } from "../../types/lru-cache.ts";
+import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
 import { collectInSteps } from "../../types/steps.ts";
 
 /** Two evaluations of these lists hold the same objects. Other answers are made for each reader. */

@@ -15,10 +15,10 @@ import type { AuthMethodRecord, TokenRecord, TokenWithRolesAndPolicies } from ".
 import { isTreeRead, type TxnOp, type TxnResult } from "../../catalog/model/commands.ts";
 import type { Evaluation, Query, QueryKind, QueryOf, QueryResults, StreamedEvaluation } from "../../catalog/model/queries.ts";
 import { type AclVisibility, type FilteredResource, ResultFilter } from "../../catalog/model/result-filter.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
 import type { Clock } from "../../ports/mod.ts";
 import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import { type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
 import { lastRemovalIndex } from "./last-removal.ts";

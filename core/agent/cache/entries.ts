@@ -1,11 +1,11 @@
 /** Holds the agent cache's entries by secret and key, within a number, a size and an idle time. */
 
 import { tokenScopedCacheKey } from "../../api/read-key.ts";
+import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
+import { cacheBytesMax, cacheEntriesMax } from "../../limits/work-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 import type { Millis } from "../../types/ids.ts";
-import { LruCache } from "../../types/lru-cache.ts";
-import { cacheBytesMax, cacheEntriesMax } from "../../types/work-limits.ts";
 
 const sweepInterval: Millis = 3_600_000;
 /** An entry goes after three days without use, as in Consul. */

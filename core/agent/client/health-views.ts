@@ -39,19 +39,19 @@ import {
   serviceIndexCall,
   subscribeMethod,
 } from "../../endpoints/subscribe.ts";
+import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
+import { SharedTurns } from "../../limits/turns.ts";
+import { cacheKeyLengthMax } from "../../limits/work-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { SharedTurns } from "../../time/turns.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
 import { copyOfText } from "../../types/bytes.ts";
-import type { CacheBudget } from "../../types/cache-budget.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import type { Steps } from "../../types/steps.ts";
-import { cacheKeyLengthMax } from "../../types/work-limits.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";

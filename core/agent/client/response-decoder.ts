@@ -19,11 +19,11 @@ import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
 import type { ListCall } from "../../endpoints/dispatch/method.ts";
 import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
+import { inTurns, Turns } from "../../limits/turns.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type ReadBody, readDecodedBody, responseBodyBytesMax } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
 import { receiveStreamed } from "../../rpc/streamed-body.ts";
-import { inTurns, Turns } from "../../time/turns.ts";
 import { AgentError, assert } from "../../types/errors.ts";
 
 /** Answers up to this size are short. Decoding and encoding them takes a few milliseconds. */

@@ -18,13 +18,13 @@ import type { LocalApi } from "../../api/local.ts";
 import { Malformed } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
+import { userEventFilterBudget } from "../../limits/step-budget.ts";
+import { SerialQueue } from "../../limits/turns.ts";
+import { eventFilterLengthMax } from "../../limits/work-limits.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
-import { SerialQueue } from "../../time/turns.ts";
-import { userEventFilterBudget } from "../../types/budget.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Steps } from "../../types/steps.ts";
-import { eventFilterLengthMax } from "../../types/work-limits.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {

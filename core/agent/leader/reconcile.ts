@@ -25,9 +25,9 @@ import {
   type ServiceFields,
 } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { Turns } from "../../limits/turns.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
-import { Turns } from "../../time/turns.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { foldCase, sameName } from "../../types/names.ts";

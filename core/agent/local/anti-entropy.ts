@@ -29,6 +29,7 @@ import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../cat
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
 import { toWellFormed } from "../../go/text.ts";
+import { checksPerRegistrationMax } from "../../limits/work-limits.ts";
 import { runInMicrotask } from "../../ports/clock.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
@@ -39,7 +40,6 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
-import { checksPerRegistrationMax } from "../../types/work-limits.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";

@@ -10,8 +10,8 @@
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Malformed } from "../../codec/msgpack.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { Turns } from "../../limits/turns.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
-import { Turns } from "../../time/turns.ts";
 import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis } from "../../types/ids.ts";

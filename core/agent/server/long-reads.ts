@@ -17,14 +17,14 @@ import { type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/stor
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
+import { inTurns, Turns } from "../../limits/turns.ts";
+import { turnMax } from "../../limits/work-limits.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
-import { inTurns, Turns } from "../../time/turns.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import { turnMax } from "../../types/work-limits.ts";
 
 /**
  * The maximum numbers of waiting jobs. Each one has somebody who waits for its answer. One change

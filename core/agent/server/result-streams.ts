@@ -8,8 +8,8 @@
 import { encodeAsRead, type StreamedResult } from "../../api/large-results.ts";
 import { type CachedResult, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import { type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
+import { inTurns } from "../../limits/turns.ts";
 import { transferStallMax, type WatchMemory, withTransferLimits } from "../../time/transfer.ts";
-import { inTurns } from "../../time/turns.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { type Cancel, cancelledError, unlessCancelled } from "../../types/cancel.ts";
 import { AgentError, assert } from "../../types/errors.ts";

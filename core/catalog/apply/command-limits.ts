@@ -6,7 +6,7 @@
  */
 import { validateProxy } from "../../connect/proxy-rules.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
-import { cascadedDeletesPerTxnMax, checkKeyNamesTotalLengthMax, checksPerRegistrationMax } from "../../types/work-limits.ts";
+import { cascadedDeletesPerTxnMax, checkKeyNamesTotalLengthMax, checksPerRegistrationMax } from "../../limits/work-limits.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { ServiceFields, SessionRecord } from "../model/records.ts";
 import { longNamesMessage, validateLocality } from "../model/validate-service.ts";

@@ -6,7 +6,7 @@ import {
   intentionsFromEntry,
   intentionsKind,
 } from "../../connect/service-intentions.ts";
-import { filterBudget } from "../../types/budget.ts";
+import { filterBudget } from "../../limits/step-budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { filterInSteps, type Steps } from "../../types/steps.ts";
 import { compileConfigEntryFilter } from "../filter/entry-fields.ts";

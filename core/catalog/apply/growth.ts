@@ -4,8 +4,8 @@
  */
 
 import { toWellFormed } from "../../go/text.ts";
+import { memoryFullCheckOutputMax } from "../../limits/work-limits.ts";
 import { unreachable } from "../../types/errors.ts";
-import { memoryFullCheckOutputMax } from "../../types/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
 import type { RowLookup } from "../model/rows.ts";

@@ -1,8 +1,8 @@
 /** Prepared queries. Names are unique without regard to case, and a query ends with its session. */
 import { goQuote } from "../../go/text.ts";
+import { preparedQueriesPerSessionMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
-import { preparedQueriesPerSessionMax } from "../../types/work-limits.ts";
 import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
 import {
   type ConnectCommandOf,

@@ -1,8 +1,8 @@
 /** Puts the effects of a command into the log of changes and the history of keys (changes.ts). */
 import { goQuote } from "../../go/text.ts";
+import { historyPrefixesMax, historyPrefixLengthMax, historyPrunedPerLogEntryMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
-import { historyPrefixesMax, historyPrefixLengthMax, historyPrunedPerLogEntryMax } from "../../types/work-limits.ts";
 import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { BarrierCommand } from "../model/commands.ts";

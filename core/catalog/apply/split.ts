@@ -11,7 +11,7 @@
  * renewed, so nobody relies on those that it still has.
  */
 
-import { lockReleasesPerLogEntryMax, rowDeletesPerLogEntryMax } from "../../types/work-limits.ts";
+import { lockReleasesPerLogEntryMax, rowDeletesPerLogEntryMax } from "../../limits/work-limits.ts";
 import type { Command, DeregisterCommand } from "../model/commands.ts";
 import type { CheckFields, LeaderTime, SessionRecord } from "../model/records.ts";
 import { idKey } from "../model/uuid.ts";

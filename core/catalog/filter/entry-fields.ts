@@ -1,6 +1,6 @@
 /** The selectors that filter expressions can use for config entries. */
 import { commonShape, entryShapes, isEntryKind } from "../../connect/entry-schema.ts";
-import type { StepBudget } from "../../types/budget.ts";
+import type { StepBudget } from "../../limits/step-budget.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { compileFilter } from "./filter.ts";
 

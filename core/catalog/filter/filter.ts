@@ -12,9 +12,9 @@
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
 import { compileRegex } from "../../go/regexp.ts";
 import { goQuote } from "../../go/text.ts";
+import { type StepBudget, searchSteps } from "../../limits/step-budget.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { fieldGetter, type RecordShape } from "../../schema/table.ts";
-import { type StepBudget, searchSteps } from "../../types/budget.ts";
 import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 

@@ -4,10 +4,10 @@
  */
 import { parseInt64 } from "../../go/numbers.ts";
 import { compileGroupFinder, type GroupFinder } from "../../go/regexp.ts";
-import { StepBudget } from "../../types/budget.ts";
+import { StepBudget } from "../../limits/step-budget.ts";
+import { queryTemplateLimits } from "../../limits/work-limits.ts";
 import { rejected } from "../../types/errors.ts";
 import { isObject, type Json } from "../../types/json.ts";
-import { queryTemplateLimits } from "../../types/work-limits.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
 
 const interpolation = /\$\$\{|\$\{([^}]*)(\}?)/g;

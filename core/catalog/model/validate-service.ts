@@ -3,9 +3,9 @@
  * catalog, or in a transaction.
  */
 import { formatMultiError } from "../../go/text.ts";
+import { checkKeyNamesTotalLengthMax } from "../../limits/work-limits.ts";
 import { exceedsUtf8Length } from "../../types/bytes.ts";
 import type { StringMap } from "../../types/json.ts";
-import { checkKeyNamesTotalLengthMax } from "../../types/work-limits.ts";
 import { validateServicePorts } from "./ports.ts";
 import type { Locality, ServiceFields } from "./records.ts";
 

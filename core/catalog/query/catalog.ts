@@ -1,5 +1,5 @@
 /** Reads of nodes, of services by node or name, and of checks. */
-import { filterBudget } from "../../types/budget.ts";
+import { filterBudget } from "../../limits/step-budget.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import { foldCase, listedSpelling } from "../../types/names.ts";
 import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../types/steps.ts";

@@ -8,11 +8,12 @@
  * so that a blocking query goes on waiting. It is lower than the cursor if this server has not come
  * that far. A reader that is far behind gets a page at a time, which ends between two commands.
  */
+
+import { changesPageBytes, singleTurnBytesMax } from "../../limits/work-limits.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { foldCase } from "../../types/names.ts";
 import { rowsBetweenPauses } from "../../types/steps.ts";
-import { changesPageBytes, singleTurnBytesMax } from "../../types/work-limits.ts";
 import {
   type Change,
   type ChangeSelection,

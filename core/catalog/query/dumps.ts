@@ -8,8 +8,8 @@
  * commands can be applied between two items of a long dump, and all items show one state.
  */
 
+import { filterBudget, type StepBudget } from "../../limits/step-budget.ts";
 import type { RecordShape } from "../../schema/table.ts";
-import { filterBudget, type StepBudget } from "../../types/budget.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkServiceNodeFields, nodeInfoFields } from "../filter/filter-fields.ts";

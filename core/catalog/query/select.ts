@@ -2,8 +2,8 @@
  * Filters and sorts the rows of a catalog read: by metadata, filter expression, tags and distance.
  */
 
+import { filterBudget } from "../../limits/step-budget.ts";
 import type { RecordShape } from "../../schema/table.ts";
-import { filterBudget } from "../../types/budget.ts";
 import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
 import { distance } from "../apply/coordinates.ts";
 import { compileFilter } from "../filter/filter.ts";

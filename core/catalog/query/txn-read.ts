@@ -2,9 +2,10 @@
  * Transactions that only read. They need no log entry, so they may read large trees: item by item,
  * while commands are applied.
  */
+
+import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../limits/work-limits.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../types/work-limits.ts";
 import { runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { isReadOnly, isTreeRead, type TxnOp, type TxnResult } from "../model/commands.ts";

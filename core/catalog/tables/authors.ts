@@ -1,7 +1,7 @@
 /** The authors of packed rows of keys. Without ACLs there are none, and they take no memory. */
 
+import { LruCache } from "../../limits/lru-cache.ts";
 import type { RowId } from "../../structures/packed-rows.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import type { KvRecord } from "../model/records.ts";
 
 const sharedMax = 1024;

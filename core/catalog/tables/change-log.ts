@@ -2,8 +2,9 @@
  * The latest changes, in one queue for each kind. When the log is full, the largest queue loses its
  * oldest change. So a flood of keys cannot push out the failure of a check last night.
  */
+
+import { changeBytesMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { changeBytesMax } from "../../types/work-limits.ts";
 import {
   defaultRetention,
   type Leader,

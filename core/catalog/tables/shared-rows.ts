@@ -4,8 +4,8 @@
  * So they hold the same objects, by which core/agent/acl/shared-responses.ts finds equal results.
  */
 
+import { LruCache } from "../../limits/lru-cache.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 import type { Steps } from "../../types/steps.ts";
 
 /** The watchers of a list are answered one after the other, so few lists are needed at a time. */

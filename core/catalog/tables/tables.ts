@@ -5,9 +5,9 @@
  * ("service:web"), or "extinctions". Whenever a topic's index is raised, its watchers are woken.
  */
 
+import { itemizedTreeDeleteMax, type KvTreeLimits } from "../../limits/work-limits.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { itemizedTreeDeleteMax, type KvTreeLimits } from "../../types/work-limits.ts";
 import type { CaRecord } from "../model/ca-records.ts";
 import type { RecordChange } from "../model/changes.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";

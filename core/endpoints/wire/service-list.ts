@@ -8,8 +8,8 @@ import { markMemoizable, memoizeByRow } from "../../catalog/model/memoize-by-row
 import type { ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
 import { decode, type Encodable, Encoded, encode, encodeAll, LazyDecodedMap, type Value } from "../../codec/msgpack.ts";
+import { LruCache } from "../../limits/lru-cache.ts";
 import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
-import { LruCache } from "../../types/lru-cache.ts";
 
 type Entry = ResultItemOf<"services">;
 

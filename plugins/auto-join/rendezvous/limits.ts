@@ -1,9 +1,9 @@
 /** The bounds of a rendezvous server. docs/guides/rendezvous.md explains each. */
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
-import { RateLimit } from "../../../core/time/rate-limit.ts";
+import { LruCache } from "../../../core/limits/lru-cache.ts";
+import { RateLimit } from "../../../core/limits/rate-limit.ts";
 import { toHex } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { LruCache } from "../../../core/types/lru-cache.ts";
 import { httpException } from "./request.ts";
 
 export const defaultLimits = {

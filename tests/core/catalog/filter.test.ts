@@ -4,7 +4,7 @@ import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkServiceNodeFields, instanceFields, nodeFields } from "../../../core/catalog/filter/filter-fields.ts";
 import { parseFilter } from "../../../core/catalog/filter/filter-parser.ts";
 import type { ServiceInstance } from "../../../core/catalog/model/records.ts";
-import { filterBudget } from "../../../core/types/budget.ts";
+import { filterBudget } from "../../../core/limits/step-budget.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCharacter, fc } from "../../support/property.ts";

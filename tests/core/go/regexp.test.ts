@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { compileGroupFinder, compileRegex } from "../../../core/go/regexp.ts";
-import { filterBudget } from "../../../core/types/budget.ts";
+import { filterBudget } from "../../../core/limits/step-budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCharacter, fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";

@@ -1,5 +1,6 @@
 import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
@@ -10,7 +11,6 @@ import { YamuxSession } from "../../../core/rpc/yamux.ts";
 import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
 import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";

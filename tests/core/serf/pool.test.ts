@@ -1,4 +1,5 @@
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { inTurns } from "../../../core/limits/turns.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { consulProtocolVersions } from "../../../core/serf/config.ts";
@@ -7,7 +8,6 @@ import { encodeState } from "../../../core/serf/wire.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { encodeStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
-import { inTurns } from "../../../core/time/turns.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import { assert, describe, it } from "../../support/harness.ts";

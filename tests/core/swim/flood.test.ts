@@ -1,6 +1,7 @@
 import { createClock } from "../../../adapters/node-api/clock.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
+import { SharedTurns } from "../../../core/limits/turns.ts";
 import type { Packet } from "../../../core/ports/datagrams.ts";
 import { type DriverPorts, GossipDriver } from "../../../core/swim/driver.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
@@ -8,7 +9,6 @@ import { compressPayload } from "../../../core/swim/packets.ts";
 import { readStream } from "../../../core/swim/streams.ts";
 import type { GossipMachine, SwimInput } from "../../../core/swim/swim.ts";
 import { messageType } from "../../../core/swim/wire.ts";
-import { SharedTurns } from "../../../core/time/turns.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { platformCrypto } from "./support.ts";
 

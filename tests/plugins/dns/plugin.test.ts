@@ -1,9 +1,9 @@
 /** The DNS plugin on a network in memory: listening, TCP connections and recursors. */
 import dnsPacket from "dns-packet";
+import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import type { InternalContext, Lifecycle } from "../../../core/plugin/plugin.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
-import { ConnectionBudget } from "../../../core/types/connection-budget.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { dnsPlugin } from "../../../plugins/dns/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";

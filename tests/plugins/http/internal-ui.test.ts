@@ -1,7 +1,7 @@
 /** The summaries of /v1/internal/ui/ that Consul added after 1.8, for small and large catalogs. */
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
-import { singleTurnRowsMax } from "../../../core/types/work-limits.ts";
+import { singleTurnRowsMax } from "../../../core/limits/work-limits.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

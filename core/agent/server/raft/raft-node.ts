@@ -14,6 +14,7 @@
  */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../../config/config.ts";
+import { Turns } from "../../../limits/turns.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
 import type { SnapshotStore } from "../../../ports/storage.ts";
@@ -33,7 +34,6 @@ import type { StoredState } from "../../../raft/recovery.ts";
 import { entryOverheadBytes, type SmallDisk } from "../../../raft/snapshots.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
-import { Turns } from "../../../time/turns.ts";
 import type { Bytes } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";

@@ -4,11 +4,11 @@
  */
 import type { Command, KvOp } from "../../../catalog/model/commands.ts";
 import type { QueryKind, QueryOf } from "../../../catalog/model/queries.ts";
+import type { CacheBudget } from "../../../limits/cache-budget.ts";
+import { LruCache } from "../../../limits/lru-cache.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Counter, Metrics, Sample } from "../../../ports/telemetry.ts";
-import type { CacheBudget } from "../../../types/cache-budget.ts";
 import type { Millis } from "../../../types/ids.ts";
-import { LruCache } from "../../../types/lru-cache.ts";
 
 /** How many services, with their tags, have their own counters. */
 const servicesMax = 512;

@@ -10,7 +10,7 @@ import { connectDestinationName, type ServiceRecord } from "../../../catalog/mod
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { healthQueryForSubscription, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
-import type { SharedTurns } from "../../../time/turns.ts";
+import type { SharedTurns } from "../../../limits/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { deepEqual } from "../../../types/same.ts";
 import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "./feed.ts";

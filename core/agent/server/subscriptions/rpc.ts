@@ -20,10 +20,10 @@ import {
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
+import { FairSemaphore } from "../../../limits/fair-semaphore.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
 import { AgentError, rejected } from "../../../types/errors.ts";
-import { FairSemaphore } from "../../../types/fair-semaphore.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";

@@ -5,10 +5,10 @@ import { createClock } from "../../../../adapters/node-api/clock.ts";
 import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { RequestQueue } from "../../../../adapters/node-api/http-connection/request-queue.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
-import { SharedTurns } from "../../../../core/time/turns.ts";
+import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
+import { SharedTurns } from "../../../../core/limits/turns.ts";
+import { turnMax } from "../../../../core/limits/work-limits.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
-import { turnMax } from "../../../../core/types/work-limits.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const client = { address: { host: "", port: 0 }, account: unlimitedAccount };

@@ -6,11 +6,11 @@ import { Exchange } from "../../../../adapters/node-api/http-connection/exchange
 import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http-connection/http-connection.ts";
 import { RequestQueue } from "../../../../adapters/node-api/http-connection/request-queue.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
+import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
+import { SharedTurns } from "../../../../core/limits/turns.ts";
 import type { Http2ServerStream } from "../../../../core/ports/http2.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { SharedTurns } from "../../../../core/time/turns.ts";
 import { emptyBytes } from "../../../../core/types/bytes.ts";
-import { unlimitedAccount } from "../../../../core/types/connection-budget.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const bodyBytesMax = 2000;

@@ -20,9 +20,9 @@ import type { Command, DeregisterCommand, TxnKvVerb, TxnOp, TxnVerb } from "../.
 import { type Query, type QueryKind, resultFromItems } from "../../../../core/catalog/model/queries.ts";
 import type { CheckFields, ServiceFields } from "../../../../core/catalog/model/records.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
+import { CacheBudget } from "../../../../core/limits/cache-budget.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { CacheBudget } from "../../../../core/types/cache-budget.ts";
 import { hcl } from "../../../support/acl.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { noLag } from "../../../support/current-server.ts";

@@ -1,7 +1,7 @@
 import { parseRules } from "../../../../core/acl/rules.ts";
 import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { policyCharactersMax, tokenRulesCharactersMax } from "../../../../core/types/work-limits.ts";
+import { policyCharactersMax, tokenRulesCharactersMax } from "../../../../core/limits/work-limits.ts";
 import { linksTo, putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";

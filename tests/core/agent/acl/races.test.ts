@@ -2,7 +2,7 @@
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
-import { checksPerRegistrationMax } from "../../../../core/types/work-limits.ts";
+import { checksPerRegistrationMax } from "../../../../core/limits/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

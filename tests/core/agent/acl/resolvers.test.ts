@@ -5,13 +5,13 @@ import { withDefaultAndRecoveryTokens } from "../../../../core/agent/acl/acl.ts"
 import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { serverResolver } from "../../../../core/agent/acl/secondary-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { noLeader } from "../../../../core/types/errors.ts";
 import {
   aclIdentityCharacterCost,
   singleTurnAclRulesLengthMax,
   tokenRulesCharactersMax,
-} from "../../../../core/types/work-limits.ts";
+} from "../../../../core/limits/work-limits.ts";
+import { CancelSource } from "../../../../core/time/cancel-source.ts";
+import { noLeader } from "../../../../core/types/errors.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { linksTo, putPolicy, putRole, putToken, tokenOf } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

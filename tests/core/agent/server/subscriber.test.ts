@@ -5,8 +5,8 @@ import {
   Subscriber,
 } from "../../../../core/agent/server/subscriptions/subscriber.ts";
 import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts";
+import type { SharedTurns } from "../../../../core/limits/turns.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import type { SharedTurns } from "../../../../core/time/turns.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 describe("Subscriber", () => {

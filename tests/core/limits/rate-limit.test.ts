@@ -1,4 +1,4 @@
-import { RateLimit } from "../../../core/time/rate-limit.ts";
+import { RateLimit } from "../../../core/limits/rate-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("a rate limit", () => {

@@ -1,7 +1,8 @@
 /** The slots and the time that callers get before they have proved anything. */
+
+import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import { capSlotsByDescriptors, TimeBudget, UnauthenticatedSlots } from "../../../core/limits/unauthenticated.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { meteredHandshake } from "../../../core/time/metered-handshake.ts";
-import { capSlotsByDescriptors, TimeBudget, UnauthenticatedSlots } from "../../../core/time/unauthenticated.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

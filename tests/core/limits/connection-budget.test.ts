@@ -1,4 +1,4 @@
-import { ConnectionBudget, connectionBytesMax } from "../../../core/types/connection-budget.ts";
+import { ConnectionBudget, connectionBytesMax } from "../../../core/limits/connection-budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 function budgetOf(bytesMax: number) {

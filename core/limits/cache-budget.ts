@@ -1,5 +1,5 @@
 /** One limit for the memory of all caches of an agent, and of the other agents on its heap. */
-import type { Millis } from "./ids.ts";
+import type { Millis } from "../types/ids.ts";
 
 type Clock = { monotonic(): Millis };
 type Memory = { limits(): { readonly heap: number; readonly total: number } };

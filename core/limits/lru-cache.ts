@@ -7,8 +7,8 @@
  *   new key ──► probation ──idle──► evicted, its hash is kept ──set again──► protected
  */
 
+import type { Millis } from "../types/ids.ts";
 import type { CacheBudget } from "./cache-budget.ts";
-import type { Millis } from "./ids.ts";
 
 const probationIdleMax: Millis = 10_000;
 /** Longer than a blocking query waits by default. */

@@ -1,4 +1,4 @@
-import { FairSemaphore } from "../../../core/types/fair-semaphore.ts";
+import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** Takes slots for a client until it gets no more. Returns how many it got. */

@@ -1,6 +1,6 @@
+import { CacheBudget } from "../../../core/limits/cache-budget.ts";
+import { LruCache } from "../../../core/limits/lru-cache.ts";
 import type { Memory } from "../../../core/ports/memory.ts";
-import { CacheBudget } from "../../../core/types/cache-budget.ts";
-import { LruCache } from "../../../core/types/lru-cache.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

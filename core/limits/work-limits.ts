@@ -2,9 +2,9 @@
  * All limits on how much work may be done at once, and for one request.
  *
  * One thread serves everybody. So work whose size a client, another agent or the data chooses is
- * done in turns (core/time/turns.ts), within these limits.
+ * done in turns (core/limits/turns.ts), within these limits.
  */
-import type { Millis } from "./ids.ts";
+import type { Millis } from "../types/ids.ts";
 
 /**
  * The longest turn. It is short because a write needs several steps of the event loop, and each
