@@ -22,6 +22,9 @@ const rows = [
   { files: /^systems\//, once: "long", only: "node" },
   { files: /^history\/checkers$/, once: "default" },
   { files: /^history\//, once: "long" },
+  // Only this tier installs the programs for its file systems.
+  { files: /^power-cut\/agents$/, once: "long", everywhere: "long" },
+  { files: /^power-cut\//, once: "long" },
   { files: /^soak\/verdict$/, once: "default" },
   // Its load does not slow down on a busy machine, and no request may time out.
   { files: /^soak\//, once: "long", only: "node", runsAlone: true },
@@ -132,7 +135,7 @@ const groupOrder = [
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
-const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
+const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes|power-cut)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;

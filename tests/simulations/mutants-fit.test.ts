@@ -1,4 +1,5 @@
 /** Only long runs search for planted errors. This test keeps their lists in step with the code. */
+import { missingSyncs } from "../power-cut/mutants.ts";
 import { assert, it } from "../support/harness.ts";
 import { bootstrapMutations } from "./bootstrap-mutants.ts";
 import { gossipMutations } from "./gossip-mutants.ts";
@@ -27,6 +28,7 @@ const furtherLists = [
   recoveryMutations,
   bootstrapMutations,
   gossipMutations,
+  missingSyncs,
 ];
 
 it("the source text that each mutation test replaces occurs exactly once in its file", () => {
