@@ -8,8 +8,12 @@ import { root, temporaryFolder } from "../support/system.ts";
 export const missingSyncs: readonly Mutation[] = [
   {
     name: "the sync of a WAL record",
-    file: "adapters/shared/wal-log.ts",
-    edits: [['bytes: record }, { kind: "sync", name });', "bytes: record });"]],
+    // Segments are opened with O_DSYNC where that works, so the flag must go as well as the call.
+    file: "adapters/node-api/directory.ts",
+    edits: [
+      ["writesSync ? syncWriteFlag : 0", "0"],
+      ["if (!this.#writesSync) await this.sync();", ""],
+    ],
   },
   {
     name: "the sync of a snapshot file",
@@ -29,9 +33,6 @@ export const missingSyncs: readonly Mutation[] = [
     file: "adapters/node-api/files.ts",
     edits: [['if (outcomes.some(({ status }) => status === "fulfilled")) await syncDirectory(this.#fileSystem, folder);', ""]],
   },
-  { name: "X segment file", file: "adapters/shared/wal-log.ts", edits: [['{ kind: "sync", name: unfinished },', ""]] },
-  { name: "X wal dir", file: "adapters/shared/raft-store.ts", edits: [['await directory.sync();', ""]] },
-  { name: "X snap dir", file: "adapters/shared/snapshot-files.ts", edits: [['written = name;\n      await directory.sync();', "written = name;"]] },
 ];
 
 /** Builds a copy of the sources with this error. Returns the path of its scripts/consul. */

@@ -8,13 +8,16 @@ import { runPowerCuts } from "./scenario.ts";
 
 enterOwnNetwork({ withOwnMounts: true });
 
+/** A failure for another reason, such as a broken build, proves nothing. */
+const lossOrCorruption = /After a power cut .*(?:is lost|has lost its node ID|Error starting agent[^\n]*(?:corrupt|Cannot resume))/s;
+
 describe("power cuts of a program with a missing sync", { skip: missingForDisks() }, () => {
   const random = seededRandom("missing syncs");
 
   for (const mutation of missingSyncs) {
     it(`the power-cut test fails without ${mutation.name}`, async () => {
       const layout = { program: buildMutant(mutation), servers: [ext4Writeback], clients: [] };
-      await assert.rejects(runPowerCuts(layout, random.fork(mutation.name)), (e: Error) => { console.log(mutation.name, e.message.slice(0,100), e.message.slice(100).slice(-700)); return true; });
+      await assert.rejects(runPowerCuts(layout, random.fork(mutation.name)), lossOrCorruption);
     });
   }
 });
