@@ -51,9 +51,9 @@ export class ConnectionAdmission {
   }
 
   /** Like `take`, but closes a connection of a larger peer without a credential to get its slot. */
-  takeOver(client: string, account: Account): boolean {
+  takeByEviction(client: string, account: Account): boolean {
     if (!account.evictLargerPeer()) return false;
-    this.#semaphore?.takeOver(client);
+    this.#semaphore?.forceTake(client);
     return true;
   }
 

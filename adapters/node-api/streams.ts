@@ -163,7 +163,7 @@ async function listen(
   const listener = await open(at, createServer, (socket) => {
     const client = socket.remoteAddress ?? "";
     const account = admission.openAccount({ port: String(socket.localPort), host: client, evict: () => stream.abort(evicted) });
-    if (account === undefined || !(admission.take(client) || admission.takeOver(client, account))) {
+    if (account === undefined || !(admission.take(client) || admission.takeByEviction(client, account))) {
       account?.close();
       socket.destroy();
       return;

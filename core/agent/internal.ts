@@ -239,6 +239,7 @@ export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts
 export { JsonError, parseJson, parseLiteralJsonBody } from "../go/json.ts";
 export { atoi, parseUint64 } from "../go/numbers.ts";
 export { goQuote } from "../go/text.ts";
+export { FairQueue } from "../limits/fair-queue.ts";
 export { FairSemaphore } from "../limits/fair-semaphore.ts";
 export { LruCache } from "../limits/lru-cache.ts";
 export { filterBudget } from "../limits/step-budget.ts";

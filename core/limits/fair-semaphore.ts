@@ -28,12 +28,12 @@ export class FairSemaphore {
   /** Takes a slot, unless the client has too many. If this returns true, `leave` must follow. */
   take(client: string): boolean {
     if (!this.hasRoom(client)) return false;
-    this.takeOver(client);
+    this.forceTake(client);
     return true;
   }
 
-  /** Takes the slot of another client that is about to leave. `leave` must follow for both. */
-  takeOver(client: string): void {
+  /** Takes a slot even beyond the limits, such as that of a client that is about to leave. */
+  forceTake(client: string): void {
     this.#taken.set(client, (this.#taken.get(client) ?? 0) + 1);
     this.#takenByAll++;
   }

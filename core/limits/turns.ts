@@ -6,10 +6,12 @@
  * The work itself says where it can pause (core/types/steps.ts), and all limits are in
  * core/limits/work-limits.ts.
  */
+
 import { type Clock, runSoon } from "../ports/clock.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Steps } from "../types/steps.ts";
+import { FairQueue } from "./fair-queue.ts";
 import { turnMax } from "./work-limits.ts";
 
 export class Turns {
@@ -73,8 +75,7 @@ export async function* piecesInTurns(clock: Clock, content: Iterable<Bytes> | As
  */
 export class SharedTurns {
   readonly #clock: Clock;
-  /** By source, the next one first. No queue is empty. */
-  readonly #waiting = new Map<string, (() => void)[]>();
+  readonly #waiting = new FairQueue<() => void>();
   #end: Millis = 0;
   #isPlanned = false;
 
@@ -90,9 +91,7 @@ export class SharedTurns {
   /** Lets all other work that is ready run first. */
   next(source = ""): Promise<void> {
     return new Promise((resolve) => {
-      const queue = this.#waiting.get(source);
-      if (queue === undefined) this.#waiting.set(source, [resolve]);
-      else queue.push(resolve);
+      this.#waiting.add(source, resolve);
       this.#plan();
     });
   }
@@ -116,11 +115,8 @@ export class SharedTurns {
 
   async #goOn(): Promise<void> {
     this.#end = this.#clock.monotonic() + turnMax;
-    // The loop comes again to a source that it has moved to the end.
-    for (const [source, queue] of this.#waiting) {
-      queue.shift()?.();
-      this.#waiting.delete(source);
-      if (queue.length > 0) this.#waiting.set(source, queue);
+    while (this.#waiting.size > 0) {
+      this.#waiting.shift()?.();
       await undefined; // The one that was called begins its work now.
       if (this.over) break;
     }

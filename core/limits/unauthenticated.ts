@@ -9,9 +9,11 @@
  *
  * A source is an IP address, or whatever else tells callers apart before they are authenticated.
  */
+
 import type { Clock, Timer } from "../ports/clock.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { FairQueue } from "./fair-queue.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const unauthenticatedCpuShare = 0.2;
@@ -109,8 +111,7 @@ export class TimeBudget {
   readonly #share: number;
   readonly #proven = new Set<string>();
   readonly #slots = new UnauthenticatedSlots(waitingMax);
-  /** By source, the next one first. No queue is empty. */
-  readonly #queues = new Map<string, Set<() => void>>();
+  readonly #waiting = new FairQueue<() => void>();
   #balance: Millis;
   #at: Millis;
   #timer: Timer | undefined;
@@ -179,11 +180,10 @@ export class TimeBudget {
 
   #reserve(source: string, time: Millis): Promise<void> {
     return new Promise((resolve, reject) => {
-      const queue = this.#queues.get(source) ?? new Set();
       const end = (): void => {
         timer.cancel();
         leave();
-        if (queue.delete(begin) && queue.size === 0) this.#queues.delete(source);
+        this.#waiting.delete(source, begin);
       };
       const begin = (): void => {
         end();
@@ -197,21 +197,15 @@ export class TimeBudget {
       };
       const timer = this.#clock.after(waitMax, refuse);
       const leave = this.#slots.take(source, refuse);
-      this.#queues.set(source, queue.add(begin));
+      this.#waiting.add(source, begin);
       this.#serve();
     });
   }
 
   #serve(): void {
     this.#add(0);
-    // The loop comes again to a source that it has moved to the end.
-    for (const [source, queue] of this.#queues) {
-      if (this.#balance <= 0) break;
-      const [begin] = queue;
-      begin?.();
-      if (this.#queues.delete(source)) this.#queues.set(source, queue);
-    }
+    while (this.#balance > 0 && this.#waiting.size > 0) this.#waiting.shift()?.();
     this.#timer?.cancel();
-    if (this.#queues.size > 0) this.#timer = this.#clock.after(1 - this.#balance / this.#share, () => this.#serve());
+    if (this.#waiting.size > 0) this.#timer = this.#clock.after(1 - this.#balance / this.#share, () => this.#serve());
   }
 }

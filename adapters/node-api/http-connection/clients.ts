@@ -20,7 +20,7 @@ export interface AdmittedClient extends Client {
 /** The slots that connections at all ports share. */
 interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
   readonly slotsMax: number;
-  takeOver(client: string, account: Account): boolean;
+  takeByEviction(client: string, account: Account): boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ export class PerIpLimiter {
 
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
     const hasSlot = !isFull && this.#admission.take(host);
-    if (!hasSlot && !this.#admission.takeOver(host, account)) return undefined;
+    if (!hasSlot && !this.#admission.takeByEviction(host, account)) return undefined;
 
     this.#connections++;
     this.#counts.set(host, count + 1);

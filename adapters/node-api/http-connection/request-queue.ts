@@ -1,4 +1,5 @@
 import { isSecondaryLoopback, loopbackNetwork } from "../../../core/limits/client-network.ts";
+import { FairQueue } from "../../../core/limits/fair-queue.ts";
 import { type Clock, runSoon } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -10,24 +11,19 @@ const begunAtOnceMax = 64;
 /** The time that each address gets in a round. */
 const quantum: Millis = 1;
 
-interface WaitingClient {
-  /** Each function lets a request begin. */
-  readonly requests: Set<() => void>;
-  /** The part of its last request's time that later rounds have not made up for. */
-  debt: Millis;
+interface WaitingRequest {
+  readonly host: string;
+  readonly begin: () => void;
 }
 
 /**
  * Makes requests wait while they come faster than they are handled. The clients' addresses then
- * share the time by deficit round robin (Shreedhar and Varghese), so a client with many or
- * expensive requests delays mainly itself. A request that waits is charged to its connection, which
- * bounds the queue.
+ * share the time fairly, so a client with many or expensive requests delays mainly itself. A
+ * request that waits is charged to its connection, which bounds the queue.
  */
 export class RequestQueue {
   readonly #clock: Clock;
-  /** By address, the next one first. */
-  readonly #clients = new Map<string, WaitingClient>();
-  #length = 0;
+  readonly #waiting = new FairQueue<WaitingRequest>();
   #busySince: Millis | undefined;
   #isPlanned = false;
 
@@ -37,7 +33,7 @@ export class RequestQueue {
 
   /** Whether a request or a body must `wait` before its handler gets it. */
   mustWait(): boolean {
-    return this.#length > 0 || this.#isBusy();
+    return this.#waiting.size > 0 || this.#isBusy();
   }
 
   /** Resolves in a turn of `address`. Rejects with the reason of `cancel`. */
@@ -45,18 +41,18 @@ export class RequestQueue {
     if (cancel.aborted) return Promise.reject(cancel.reason);
     const host = isSecondaryLoopback(address) ? loopbackNetwork : address;
     return new Promise((resolve, reject) => {
-      const client = this.#clients.get(host) ?? { requests: new Set(), debt: 0 };
-      const leave = (): void => {
-        cancel.removeEventListener("abort", leave);
-        this.#length--;
-        client.requests.delete(leave);
+      const begin = (): void => {
+        cancel.removeEventListener("abort", onAbort);
         if (cancel.aborted) reject(cancel.reason);
         else resolve();
       };
-      cancel.addEventListener("abort", leave);
-      client.requests.add(leave);
-      this.#clients.set(host, client);
-      this.#length++;
+      const request = { host, begin };
+      const onAbort = (): void => {
+        this.#waiting.delete(host, request);
+        begin();
+      };
+      cancel.addEventListener("abort", onAbort);
+      this.#waiting.add(host, request);
       this.#plan();
     });
   }
@@ -77,17 +73,18 @@ export class RequestQueue {
   #plan(): void {
     if (this.#isPlanned) return;
     this.#isPlanned = true;
-    let tasksLeft = Math.min(this.#length, begunAtOnceMax) + 1;
+    let tasksLeft = Math.min(this.#waiting.size, begunAtOnceMax) + 1;
     let end: Millis | undefined;
-    let last: { readonly client: WaitingClient; readonly begunAt: Millis } | undefined;
+    let last: { readonly host: string; readonly begunAt: Millis } | undefined;
     const task = (): void => {
       const now = this.#clock.monotonic();
       end ??= now + busyMax;
-      if (last !== undefined) last.client.debt = now - last.begunAt;
+      if (last !== undefined) this.#waiting.charge(last.host, (now - last.begunAt) / quantum);
       last = undefined;
       if (--tasksLeft > 0) {
-        const client = now < end ? this.#beginNext() : undefined;
-        last = client && { client, begunAt: now };
+        const request = now < end ? this.#waiting.shift() : undefined;
+        request?.begin();
+        last = request && { host: request.host, begunAt: now };
         return;
       }
       this.#planAgain();
@@ -97,22 +94,7 @@ export class RequestQueue {
 
   #planAgain(): void {
     this.#isPlanned = false;
-    if (this.#length > 0) this.#plan();
-    else this.#clients.clear();
-  }
-
-  #beginNext(): WaitingClient | undefined {
-    if (this.#length === 0) return undefined;
-    // The loop comes again to a client that it has moved to the end.
-    for (const [host, client] of this.#clients) {
-      const [begin] = client.requests;
-      this.#clients.delete(host);
-      client.debt -= quantum;
-      if (client.debt > 0 || begin !== undefined) this.#clients.set(host, client);
-      if (client.debt > 0 || begin === undefined) continue;
-      begin();
-      return client;
-    }
-    return undefined;
+    if (this.#waiting.size > 0) this.#plan();
+    else this.#waiting.clear();
   }
 }

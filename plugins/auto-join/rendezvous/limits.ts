@@ -1,8 +1,9 @@
 /** The bounds of a rendezvous server. docs/guides/rendezvous.md explains each. */
-import { parseUnmappedIp } from "../../../core/go/ip.ts";
+
+import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
+import { networksOf } from "../../../core/limits/client-network.ts";
 import { LruCache } from "../../../core/limits/lru-cache.ts";
 import { RateLimit } from "../../../core/limits/rate-limit.ts";
-import { toHex } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { httpException } from "./request.ts";
 
@@ -20,21 +21,26 @@ export const defaultLimits = {
 export type Limits = Readonly<typeof defaultLimits>;
 
 const clientsMax = 10_000;
-const ipv6NetworkBytes = 8;
 
 /** Returns a function that counts a client's request, and throws 429 beyond the rate. */
 export function rateLimiter(limits: Limits, monotonic: () => Millis): (from: string) => void {
   const clients = new LruCache<string, RateLimit>(clientsMax);
   return (from) => {
     const elapsed = monotonic();
-    // One machine commonly owns a whole /64.
-    const ip = parseUnmappedIp(from);
-    const client = ip === undefined ? from : toHex(ip.subarray(0, ipv6NetworkBytes));
+    const client = clientOf(from);
     const rate = clients.get(client) ?? new RateLimit(limits.requestBurst, elapsed);
     clients.set(client, rate);
     if (!rate.take(elapsed, limits.requestsPerSecond, limits.requestBurst))
       throw httpException(429, "Too many requests from your address. Try again in a second.");
   };
+}
+
+/** Returns the narrowest network of an address, because one machine commonly owns a whole /64. */
+function clientOf(from: string): string {
+  // A proxy's header may spell an address in several ways.
+  const ip = parseUnmappedIp(from);
+  const host = ip && formatIp(ip);
+  return host === undefined ? from : (networksOf(host).at(-1) ?? host);
 }
 
 type Serially = <Result>(change: () => Promise<Result>, kind?: "revocation") => Promise<Result>;

@@ -2,7 +2,7 @@
  * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
  * take turns, because a request counts before its permissions are known.
  */
-import { FairSemaphore, type ParsedCaSettings } from "../../../core/agent/internal.ts";
+import { FairQueue, FairSemaphore, type ParsedCaSettings } from "../../../core/agent/internal.ts";
 import { AgentError, type Clock, type Millis, RateLimit } from "../../../core/plugin/mod.ts";
 
 /** An ordinary request takes about a millisecond, and so many may share a turn. */
@@ -17,6 +17,7 @@ const waitingMax = 256;
 type Limits = Pick<ParsedCaSettings, "perSecondMax" | "concurrentMax">;
 
 interface Waiter {
+  readonly sender: string;
   readonly limits: Limits;
   readonly deadline: Millis;
   readonly settle: (hasBegun: boolean) => void;
@@ -31,8 +32,8 @@ export class SigningLimit {
   readonly #clock: Clock;
   readonly #rate: RateLimit;
   readonly #semaphore = new FairSemaphore(waitingMax);
-  /** By sender, the next one first. No queue is empty, and a timer runs while there is one. */
-  readonly #queues = new Map<string, readonly Waiter[]>();
+  /** A timer runs while it is not empty. */
+  readonly #waiting = new FairQueue<Waiter>();
   #running = 0;
 
   constructor(clock: Clock) {
@@ -42,7 +43,7 @@ export class SigningLimit {
 
   /** Rejects with `rate-limited` if `work` cannot begin within half a second. */
   async run<Result>(sender: string, limits: Limits, work: () => Promise<Result>): Promise<Result> {
-    const hasBegun = (this.#queues.size === 0 && this.#begin(limits)) || (await this.#wait(sender, limits));
+    const hasBegun = (this.#waiting.size === 0 && this.#begin(limits)) || (await this.#wait(sender, limits));
     if (!hasBegun) throw signingRateLimitError();
     try {
       return await work();
@@ -53,29 +54,28 @@ export class SigningLimit {
 
   async #wait(sender: string, limits: Limits): Promise<boolean> {
     if (!this.#semaphore.take(sender)) return false;
-    if (this.#queues.size === 0) this.#clock.after(glance, () => this.#serve());
+    if (this.#waiting.size === 0) this.#clock.after(glance, () => this.#serve());
     const deadline = this.#clock.monotonic() + waitMax;
     return new Promise<boolean>((settle) => {
-      this.#queues.set(sender, [...(this.#queues.get(sender) ?? []), { limits, deadline, settle }]);
+      this.#waiting.add(sender, { sender, limits, deadline, settle });
     }).finally(() => this.#semaphore.leave(sender));
   }
 
   #serve(): void {
-    // The loop comes again to a sender that it has moved to the end.
-    for (const [sender, [first, ...others]] of this.#queues) {
-      if (first === undefined || !this.#begin(first.limits)) break;
-      first.settle(true);
-      this.#queues.delete(sender);
-      if (others.length > 0) this.#queues.set(sender, others);
+    for (let next = this.#waiting.peek(); next !== undefined; next = this.#waiting.peek()) {
+      if (!this.#begin(next.limits)) break;
+      this.#waiting.shift();
+      next.settle(true);
     }
+
     const now = this.#clock.monotonic();
-    for (const [sender, queue] of this.#queues) {
-      const expired = queue.filter(({ deadline }) => deadline <= now);
-      for (const { settle } of expired) settle(false);
-      if (expired.length === queue.length) this.#queues.delete(sender);
-      else this.#queues.set(sender, queue.slice(expired.length));
+    for (const waiter of this.#waiting) {
+      if (waiter.deadline > now) continue;
+      this.#waiting.delete(waiter.sender, waiter);
+      waiter.settle(false);
     }
-    if (this.#queues.size > 0) this.#clock.after(glance, () => this.#serve());
+
+    if (this.#waiting.size > 0) this.#clock.after(glance, () => this.#serve());
   }
 
   /** Counts one more request as running, if the limits allow it. */
