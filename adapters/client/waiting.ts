@@ -1,4 +1,5 @@
 /** Pauses and cancellation that leave no timer and no listener behind. */
+import { backoffDelay } from "../../core/limits/backoff.ts";
 
 const backoffMin = 100;
 const backoffMax = 5000;
@@ -54,5 +55,5 @@ export function waitAtMost<Result>(promise: Promise<Result> | undefined, millis:
 
 /** Pauses after a failure. The time is random, so that clients do not all return at once. */
 export function backOff(failures: number, signal?: AbortSignal): Promise<void> {
-  return pause(Math.min(backoffMin * 2 ** failures, backoffMax) * (1 - Math.random() / 2), signal);
+  return pause(backoffDelay({ min: backoffMin, max: backoffMax }, failures) * (1 - Math.random() / 2), signal);
 }

@@ -5,6 +5,7 @@
  *   text ──► LineQueue (bounded) ──► as much as the sink takes now ──► try again a little later
  */
 
+import { Backoff, type BackoffRange } from "../../core/limits/backoff.ts";
 import { type DequeuedLines, LineQueue } from "../../core/limits/line-queue.ts";
 import { RateLimit } from "../../core/limits/rate-limit.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
@@ -32,7 +33,7 @@ const atOncePerSecondMax = 200;
 const gatheringTime: Millis = 3;
 
 /** A reader that takes nothing is tried again after the first delay, then ever later. */
-const retryDelays: { readonly first: Millis; readonly last: Millis } = { first: 10, last: 200 };
+const retryDelays: BackoffRange = { min: 10, max: 200 };
 
 /** At the end of the process, a reader that has taken nothing for this long gets nothing more. */
 const stuckAfter: Millis = 1_000;
@@ -46,7 +47,7 @@ export class BackgroundOutput {
   /** The text that is being written, and its bytes that the sink has not taken yet. */
   #current: DequeuedLines | undefined;
   #rest: Bytes = emptyBytes;
-  #retryDelay = retryDelays.first;
+  readonly #backoff = new Backoff(retryDelays);
   #bytesTaken = 0;
   #whenIdle: (() => void)[] = [];
   #inThread = false;
@@ -130,7 +131,7 @@ export class BackgroundOutput {
 
   #took(bytes: number): void {
     this.#bytesTaken += bytes;
-    this.#retryDelay = retryDelays.first;
+    this.#backoff.reset();
     this.#rest = this.#rest.subarray(bytes);
     if (this.#rest.length === 0) this.#current = undefined;
   }
@@ -151,8 +152,7 @@ export class BackgroundOutput {
   }
 
   #retryLater(): void {
-    this.#clock.after(this.#retryDelay, () => this.#drain());
-    this.#retryDelay = Math.min(this.#retryDelay * 2, retryDelays.last);
+    this.#clock.after(this.#backoff.next(), () => this.#drain());
   }
 
   /** The next text tries again. */

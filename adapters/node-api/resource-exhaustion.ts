@@ -1,3 +1,4 @@
+import { backoffDelay } from "../../core/limits/backoff.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -48,7 +49,8 @@ export class ExhaustionRetrier {
   async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
     const began = this.#clock.monotonic();
     const deadline = began + Math.min(timeout, retryTimeout);
-    for (let pause = firstPause; ; pause = Math.min(pause * 2, longestPause)) {
+    for (let retries = 0; ; retries++) {
+      const pause = backoffDelay({ min: firstPause, max: longestPause }, retries);
       try {
         return await act(Math.max(began + timeout - this.#clock.monotonic(), 0));
       } catch (error) {
@@ -62,7 +64,8 @@ export class ExhaustionRetrier {
   /** Like `outlast`. On Windows it also waits while the file is open in another program. */
   async outlastForFile<Result>(use: keyof typeof sharingCodes, act: () => Promise<Result>): Promise<Result> {
     const deadline = this.#clock.monotonic() + sharingTimeout;
-    for (let pause = firstPause; ; pause = Math.min(pause * 2, longestPause)) {
+    for (let retries = 0; ; retries++) {
+      const pause = backoffDelay({ min: firstPause, max: longestPause }, retries);
       try {
         return await this.outlast(act);
       } catch (error) {

@@ -2,7 +2,9 @@
  * The client in a plugin's context. A plugin starts together with its agent, usually before the
  * agent has found a server or a leader. So this client repeats requests that came too early.
  */
+
 import { aclNotBootstrappedError, unknownTokenError } from "../../core/acl/denial.ts";
+import { Backoff } from "../../core/limits/backoff.ts";
 import { pause } from "../../core/ports/clock.ts";
 import { dialPrefix, noKnownServersMessage, noLeader } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -47,8 +49,9 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
     // `start` is called only once, so its calls wait for as long as it takes.
     const isCalledInStart = status.state === "starting";
     const deadline = clock.monotonic() + clusterWaitMax;
+    const backoff = new Backoff({ min: retryDelayMin, max: retryDelayMax });
 
-    for (let delay = retryDelayMin; ; delay = Math.min(2 * delay, retryDelayMax)) {
+    for (;;) {
       try {
         return await send();
       } catch (error) {
@@ -64,7 +67,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
           reportWait("is waiting for its token to be created", error);
         } else throw error;
       }
-      await pause(clock, delay, signal === undefined ? stopping : anyCancel(signal, stopping));
+      await pause(clock, backoff.next(), signal === undefined ? stopping : anyCancel(signal, stopping));
     }
   };
 

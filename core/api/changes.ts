@@ -7,6 +7,7 @@
  *     └────► server is behind the cursor ──► consistent read ──► still behind: the cursor is from
  *                                                                another cluster, so reset
  */
+
 import {
   type Change,
   type ChangeSelection,
@@ -17,6 +18,7 @@ import {
 } from "../catalog/model/changes.ts";
 import type { QueryOf, ResultItemOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
+import { Backoff } from "../limits/backoff.ts";
 import { Turns } from "../limits/turns.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
@@ -125,7 +127,8 @@ export async function nextChanges<Rendered extends object>(
 ): Promise<ChangeBatch<Rendered> | undefined> {
   // A read that does not block may fail before an election has ended, so it gets a second chance.
   let mayRetry = true;
-  for (let delay = retryFirst; !reader.cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
+  const backoff = new Backoff({ min: retryFirst, max: retryMax });
+  while (!reader.cancel.aborted) {
     try {
       const result = await readChanges(reader, cursor);
       if (isNews(result, cursor)) return result;
@@ -137,7 +140,7 @@ export async function nextChanges<Rendered extends object>(
       mayRetry = !isServerOutageError(error);
       if (error.code === "closed") return undefined;
     }
-    await pause(clock, delay, reader.cancel);
+    await pause(clock, backoff.next(), reader.cancel);
   }
   return undefined;
 }

@@ -11,6 +11,7 @@
  * dials and dropped while it waits, because Raft sends them again. A request that was never sent
  * rejects with its own code, because only such a request may safely go to another server.
  */
+import { backoffDelay } from "../limits/backoff.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
@@ -354,7 +355,7 @@ export class Link {
       }
     }
     this.#kept = [];
-    const backoff = Math.min(backoffMax, backoffMin * 2 ** Math.min(this.#failures++, 10));
+    const backoff = backoffDelay({ min: backoffMin, max: backoffMax }, this.#failures++);
     this.#timer = this.#options.clock.after(randomBetween(this.#options.random, backoff / 2, backoff), () => void this.#dial());
   }
 

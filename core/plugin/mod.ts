@@ -58,6 +58,7 @@ export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts
 
 // Time, cancellation and long work.
 
+export { Backoff, type BackoffRange, backoffDelay } from "../limits/backoff.ts";
 export { RateLimit } from "../limits/rate-limit.ts";
 export { inTurns, piecesInTurns } from "../limits/turns.ts";
 export { pause } from "../ports/clock.ts";

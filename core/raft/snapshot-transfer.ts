@@ -17,7 +17,9 @@
  *
  * A follower that cannot write passes the chunks to its state machine instead of its store.
  */
+
 import { crc32 } from "../codec/checksums.ts";
+import { backoffDelay } from "../limits/backoff.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../ports/storage.ts";
 import type { Logger } from "../ports/telemetry.ts";
@@ -171,7 +173,7 @@ export class SnapshotTransfer {
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
     if (failures === 0) return;
-    const pause = Math.min(againAfterMax, againAfterMin * 2 ** Math.min(failures - 1, 10));
+    const pause = backoffDelay({ min: againAfterMin, max: againAfterMax }, failures - 1);
     const timer = this.#options.clock.after(pause, () => outgoing.give("late"));
     for (let response = await outgoing.reply(); response !== undefined && response !== "late"; response = await outgoing.reply());
     timer.cancel();

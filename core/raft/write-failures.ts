@@ -2,6 +2,7 @@
  * The driver's record of a disk that cannot be written: the reason, the pause before the next
  * attempt, and one log line each for the beginning and the end.
  */
+import { backoffDelay } from "../limits/backoff.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import type { Millis } from "../types/ids.ts";
@@ -21,7 +22,7 @@ export interface WriteFailureBackoffOptions {
 export class WriteFailureBackoff {
   readonly #options: WriteFailureBackoffOptions;
   #reason: string | undefined;
-  #pause: Millis = 0;
+  #retries = 0;
   #timer: Timer | undefined;
   #stopped = false;
 
@@ -51,8 +52,8 @@ export class WriteFailureBackoff {
   pause(): void {
     if (this.#stopped) return;
     const { clock, pauseMax, onPauseEnd } = this.#options;
-    this.#pause = Math.min(pauseMax, Math.max(2 * this.#pause, pauseMax * firstPauseShare));
-    this.#timer = clock.after(this.#pause, () => {
+    const delay = backoffDelay({ min: pauseMax * firstPauseShare, max: pauseMax }, this.#retries++);
+    this.#timer = clock.after(delay, () => {
       this.#timer = undefined;
       onPauseEnd();
     });
@@ -61,7 +62,7 @@ export class WriteFailureBackoff {
   recovered(): void {
     if (this.#reason === undefined || this.#stopped) return;
     this.#reason = undefined;
-    this.#pause = 0;
+    this.#retries = 0;
     this.#options.logger.log("info", "this server can write to its disk again");
     this.#options.onChange();
   }

@@ -2,6 +2,7 @@
 import {
   AgentError,
   type Bytes,
+  backoffDelay,
   type Cancel,
   type ErrorCode,
   type HttpClientRequest,
@@ -60,8 +61,10 @@ async function send(caller: FetchContext, request: ProviderRequest): Promise<Htt
     if ([301, 302, 303, 307, 308].includes(response.status) && location !== undefined && redirectsMax > 0)
       return send(caller, { ...redirected(request, location), redirectsMax: redirectsMax - 1 });
     const mayPass = [429, 500, 502, 503, 504].includes(response.status) || request.isThrottled?.(response) === true;
+    // It needs no cap, because a delay beyond `delayMax` ends the attempts.
+    const backoff = backoffDelay({ min: firstDelay, max: Number.POSITIVE_INFINITY }, attempt - 1);
     // Agents that were started together must not come back together.
-    const delay = Math.max(1000 * Number(seconds) || 0, randomBetween(random, 0.5, 1) * firstDelay * 2 ** (attempt - 1));
+    const delay = Math.max(1000 * Number(seconds) || 0, randomBetween(random, 0.5, 1) * backoff);
     if (!mayPass || attempt >= attemptsMax || delay > delayMax) return response;
     await pause(clock, delay, caller.signal);
   }

@@ -1,8 +1,10 @@
 /** Asks a provider. It may throw, hang or return anything; callers see addresses or an error. */
+
 import type { AutoJoinSource } from "../../core/api/discovery.ts";
 import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
 import type { InternalDiscoveryContext, InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
+import { Backoff } from "../../core/plugin/mod.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
@@ -52,11 +54,9 @@ export function openJoinAddressSource(
     },
     async watch(changed, cancel) {
       const { provider, options = {} } = (await usable) ?? {};
-      for (
-        let delay = watchAgainMin;
-        provider?.watch !== undefined && !cancel.aborted;
-        delay = Math.min(2 * delay, watchAgainMax)
-      ) {
+      const backoff = new Backoff({ min: watchAgainMin, max: watchAgainMax });
+      while (provider?.watch !== undefined && !cancel.aborted) {
+        const delay = backoff.next();
         const { signal, abort } = linkedTo(cancel);
         try {
           return await provider.watch(options, changed, signal, context);

@@ -20,6 +20,7 @@ import {
   type Address,
   type AgentConfig,
   AgentError,
+  Backoff,
   CancelSource,
   type Clock,
   formatAddress,
@@ -87,7 +88,7 @@ export class AutoEncrypt {
   /** Resolves after {@link stop}. Never rejects. */
   async run(store: Pick<StoreApi, "read">): Promise<void> {
     const { clock, random, logger, servers } = this.#options;
-    let retry = retryMin;
+    const backoff = new Backoff({ min: retryMin, max: retryMax });
     while (!this.#stopping.aborted) {
       const known = servers();
       if (known.length === 0) {
@@ -97,13 +98,13 @@ export class AutoEncrypt {
       const server = known[randomBelow(random, known.length)] as Address;
       try {
         await this.#hold(await this.#enroll(server), store);
-        retry = retryMin;
+        backoff.reset();
       } catch (error) {
         if (this.#stopping.aborted) return;
         this.#lastError = messageOf(error);
         logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#lastError });
-        await pause(clock, randomBetween(random, retry / 2, retry), this.#stopping);
-        retry = Math.min(2 * retry, retryMax);
+        const delay = backoff.next();
+        await pause(clock, randomBetween(random, delay / 2, delay), this.#stopping);
       }
     }
   }

@@ -9,6 +9,7 @@
 import type { ServerContext } from "../../core/agent/extension.ts";
 import {
   AgentError,
+  Backoff,
   CancelSource,
   type EpochMillis,
   hasErrorCode,
@@ -206,20 +207,21 @@ export class Replica {
   /** Repeats `step` until it is done or the agent stops, with a pause after each failure. */
   async #retrying(at: number, step: () => Promise<"again" | "done">): Promise<void> {
     const { runtime, logger } = this.#options;
-    for (let delay = retryFirst; !this.#cancel.aborted; ) {
+    const backoff = new Backoff({ min: retryFirst, max: retryMax });
+    while (!this.#cancel.aborted) {
       try {
         const outcome = await step();
         if (this.#failures.delete(at)) logger.log("info", "Following the origin again");
         if (outcome === "done") return;
-        delay = retryFirst;
+        backoff.reset();
       } catch (error) {
         if (this.#cancel.aborted) return;
         const reason = messageOf(error);
         if (!this.#failures.has(at)) logger.log("error", "Cannot follow the origin", { error: reason });
         this.#failures.set(at, reason);
         this.#starting.delete(at);
+        const delay = backoff.next();
         await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), this.#cancel);
-        delay = Math.min(2 * delay, retryMax);
       }
     }
   }

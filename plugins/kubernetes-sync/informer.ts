@@ -8,8 +8,22 @@
  * starts again until the namespace fits. The watch of the whole cluster ignores it from then on,
  * and the next list leaves it out, because with enough objects that list would never end.
  */
-import type { Cancel, Json, KubernetesClient, KubernetesCollection, Logger, Millis, Runtime } from "../../core/plugin/mod.ts";
-import { abortWith, CancelSource, messageOf, pause, randomBetween, type StringMap } from "../../core/plugin/mod.ts";
+import {
+  abortWith,
+  Backoff,
+  type Cancel,
+  CancelSource,
+  type Json,
+  type KubernetesClient,
+  type KubernetesCollection,
+  type Logger,
+  type Millis,
+  messageOf,
+  pause,
+  type Runtime,
+  randomBetween,
+  type StringMap,
+} from "../../core/plugin/mod.ts";
 import { namespaceOf } from "./queue.ts";
 
 const retryFirst: Millis = 500;
@@ -110,7 +124,8 @@ export class Informer<Item extends Cached> {
     const visit = (object: Json, isDeleted = false) => this.#store(watch, object as unknown as KubernetesObject, isDeleted);
     const fields = { resource, namespace: namespace ?? "*" };
     if (firstDelay > 0) await pause(runtime.clock, firstDelay, cancel);
-    for (let delay = retryFirst; !cancel.aborted; delay = Math.min(2 * delay, retryMax)) {
+    const backoff = new Backoff({ min: retryFirst, max: retryMax });
+    while (!cancel.aborted) {
       try {
         const others = namespace === undefined ? [...this.#watches.keys()].filter((one) => one !== undefined) : [];
         const excludedNamespaces = others.slice(0, addedWatchesMax);
@@ -132,12 +147,13 @@ export class Informer<Item extends Cached> {
         onListed();
         while (!cancel.aborted) {
           [version] = await Promise.all([client.watch(version, visit), pause(runtime.clock, watchSpacingMin, cancel)]);
-          delay = retryFirst;
+          backoff.reset();
         }
       } catch (error) {
         if (cancel.aborted) break;
         logger.log("warn", "Cannot watch Kubernetes. The catalog keeps its instances", { ...fields, error: messageOf(error) });
         watch.isCurrent = false;
+        const delay = backoff.next();
         await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), cancel);
       }
     }

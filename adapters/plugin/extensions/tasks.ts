@@ -1,4 +1,5 @@
 /** `addTask` and `addLeaderTask`: background work that the agent starts, restarts and cancels. */
+import { Backoff } from "../../../core/limits/backoff.ts";
 import { leaderRoutines } from "../../../core/plugin/server.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
@@ -74,15 +75,14 @@ export class TaskRunner {
 
   async #runUntilDone(cancel: Cancel): Promise<void> {
     const { clock } = this.#scope.internals.runtime;
-    let delay = restartDelayMin;
+    const backoff = new Backoff({ min: restartDelayMin, max: restartDelayMax });
     while (!cancel.aborted) {
       const startedAt = clock.monotonic();
       if (await this.#runOnce(cancel)) return;
 
       const hasRunForLong = clock.monotonic() - startedAt > restartDelayMax;
-      if (hasRunForLong) delay = restartDelayMin;
-      await pause(clock, delay, cancel);
-      delay = Math.min(2 * delay, restartDelayMax);
+      if (hasRunForLong) backoff.reset();
+      await pause(clock, backoff.next(), cancel);
     }
   }
 

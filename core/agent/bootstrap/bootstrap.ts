@@ -46,7 +46,9 @@
  *   record.ts     what it must remember
  *   messages.ts   requests and responses
  */
+
 import type { AgentConfig } from "../../config/config.ts";
+import { Backoff, backoffDelay } from "../../limits/backoff.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
@@ -139,7 +141,7 @@ export class Bootstrap {
   #promisedAt: Millis = 0;
   /** How long the slowest of the last writes took. */
   #writeTime: Millis = 0;
-  #openPause: Millis = againAfterMin;
+  readonly #openBackoff = new Backoff({ min: againAfterMin, max: againAfter });
   /** The highest round and number that others named. */
   #roundHeard = 0;
   #numberHeard = 0;
@@ -343,11 +345,7 @@ export class Bootstrap {
   async #conclude(attempt: Attempt, conclusion: ProposalResult): Promise<Millis> {
     const { logger } = this.#options;
     if (conclusion.kind === "others") return againAfter;
-    if (conclusion.kind === "open") {
-      const pause = this.#openPause;
-      this.#openPause = Math.min(2 * pause, againAfter);
-      return pause;
-    }
+    if (conclusion.kind === "open") return this.#openBackoff.next();
     if (conclusion.kind === "behind") {
       this.#roundHeard = Math.max(this.#roundHeard, conclusion.promised.round);
       const pause = this.#giveWay();
@@ -376,7 +374,7 @@ export class Bootstrap {
       this.#mayBootstrap = false;
       logger.log("info", "Existing Raft peers reported by server, disabling bootstrap mode.", { server: nack.by });
     }
-    const pause = Math.min(refusedPauseMax, this.#giveWay() * 2 ** this.#rejections++);
+    const pause = backoffDelay({ min: this.#giveWay(), max: refusedPauseMax }, this.#rejections++);
     this.#refused = { servers: attempt.servers, until: this.#options.clock.monotonic() + pause };
     return pause;
   }

@@ -1,7 +1,9 @@
 /** Follows one read of the store with blocking queries, through errors and restores. */
+
 import type { CachedResult, SharedRead, StoreApi } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { Backoff } from "../../limits/backoff.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
@@ -37,7 +39,7 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
   const limit = new RateLimit(config().cache.fetchMaxBurst, clock.monotonic());
   let seen: LogIndex = 0;
   let minIndex: LogIndex = 0;
-  let retry = retryMin;
+  const backoff = new Backoff({ min: retryMin, max: retryMax });
   while (!cancel.aborted) {
     const begun = clock.monotonic();
     const { fetchRate, fetchMaxBurst } = config().cache;
@@ -57,13 +59,13 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
       seen = cached.meta.index;
       onResult(cached);
       if (minIndex === 0 || seen > minIndex || clock.monotonic() - begun >= roundMin) {
-        if (minIndex > 0) retry = retryMin;
+        if (minIndex > 0) backoff.reset();
         minIndex = Math.max(1, seen);
         continue;
       }
     }
-    await pause(clock, randomBetween(random, retry, 2 * retry), cancel);
-    retry = Math.min(2 * retry, retryMax);
+    const delay = backoff.next();
+    await pause(clock, randomBetween(random, delay, 2 * delay), cancel);
     // The next read does not block: it shows at once that the servers are back, and in what state.
     minIndex = 0;
   }

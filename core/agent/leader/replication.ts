@@ -6,12 +6,14 @@
  * A round compares contents and not indexes. So a new leader, a restore on either side and a round
  * that broke off need no special care.
  */
+
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../catalog/model/queries.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
 import { Turns } from "../../limits/turns.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
@@ -114,7 +116,7 @@ export class SecondaryReplicator<Table extends string> {
       } catch (error) {
         if (cancel.aborted) return;
         this.#noteFailure(messageOf(error), failures === 0);
-        await pause(clock, Math.min(retryPauseMax, roundPauseMin * 2 ** failures), cancel);
+        await pause(clock, backoffDelay({ min: roundPauseMin, max: retryPauseMax }, failures), cancel);
         // An attempt without a token costs nothing, so its pause does not grow.
         failures = lacksToken ? 1 : failures + 1;
       }

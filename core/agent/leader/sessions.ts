@@ -6,9 +6,11 @@
  * session_ttl.go. A session with a TTL of 10 s was measured to live for 19.6 s.) One timer serves
  * all sessions.
  */
+
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
 import { parseDuration } from "../../go/duration.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
 import { Turns } from "../../limits/turns.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
@@ -240,7 +242,8 @@ export class SessionTimers {
     deadline.attempts++;
     // The time of the next attempt, if this one fails. When the end of the session is applied, the
     // session is removed here.
-    deadline.at = this.#options.clock.monotonic() + Math.min(destroyBackoff * 2 ** (deadline.attempts - 1), destroyBackoffMax);
+    const delay = backoffDelay({ min: destroyBackoff, max: destroyBackoffMax }, deadline.attempts - 1);
+    deadline.at = this.#options.clock.monotonic() + delay;
     this.#options.logger.log("debug", "Session TTL expired", { session: id });
     this.#options.destroy(id).catch((error: unknown) => {
       this.#options.logger.log("error", "Session destroy failed", { session: id, error: messageOf(error) });

@@ -11,6 +11,7 @@
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AutoJoinResult, AutoJoinSource, AutoJoinSourceFactory } from "../../api/discovery.ts";
 import { isAutoJoinEntry, parseAutoJoinEntry } from "../../config/discovery-text.ts";
+import { Backoff } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -43,7 +44,7 @@ interface Followed {
   pending: Promise<AutoJoinResult> | undefined;
   /** Quiet attempts use `latest` until then. */
   freshUntil: Millis;
-  rest: Millis;
+  readonly rest: Backoff;
 }
 
 export class AddressDiscovery {
@@ -105,7 +106,8 @@ export class AddressDiscovery {
     if (known !== undefined) return known;
     const source = this.#options.open(entry, pool);
     const { provider } = parseAutoJoinEntry(entry);
-    const followed: Followed = { pool, provider, source, latest: undefined, pending: undefined, freshUntil: 0, rest: restMin };
+    const rest = new Backoff({ min: restMin, max: restMax });
+    const followed: Followed = { pool, provider, source, latest: undefined, pending: undefined, freshUntil: 0, rest };
     this.#followed.set(pool + entry, followed);
     this.#watch(followed);
     return followed;
@@ -158,8 +160,7 @@ export class AddressDiscovery {
       else logger.log("error", "Cannot discover address", { ...fields, error });
     }
     followed.pending = undefined;
-    followed.freshUntil = clock.monotonic() + followed.rest;
-    followed.rest = Math.min(2 * followed.rest, restMax);
+    followed.freshUntil = clock.monotonic() + followed.rest.next();
     followed.latest = { pool, provider, at: clock.wall(), addresses, error };
     return followed.latest;
   }

@@ -18,9 +18,11 @@
  * Consul joins only at its start. This agent tries its addresses again whenever it knows no live
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
+
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isAutoJoinEntry } from "../../config/discovery-text.ts";
+import { Backoff } from "../../limits/backoff.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -171,16 +173,16 @@ export class RetryJoin {
     this.#after(period, () => {
       if (hasPeers()) return this.#monitor();
       logger.log("warn", "Lost contact with the servers; trying the join addresses again", { cluster: pool.toUpperCase() });
-      void this.#rejoin(period);
+      void this.#rejoin(new Backoff({ min: period, max: Math.max(period, this.#options.interval) }));
     });
   }
 
   /** The delay doubles up to `interval`, because all agents lose the servers at the same time. */
-  async #rejoin(pause: Millis): Promise<void> {
-    const { addresses, hasPeers, interval, joinQuietly, logger, pool } = this.#options;
+  async #rejoin(backoff: Backoff): Promise<void> {
+    const { addresses, hasPeers, joinQuietly, logger, pool } = this.#options;
     if (!hasPeers()) await joinQuietly(addresses).catch(() => 0);
     if (this.#stopped) return;
-    if (!hasPeers()) return this.#after(pause, () => void this.#rejoin(Math.max(pause, Math.min(2 * pause, interval))));
+    if (!hasPeers()) return this.#after(backoff.next(), () => void this.#rejoin(backoff));
     logger.log("info", "Rejoined the cluster", { cluster: pool.toUpperCase() });
     this.#monitor();
   }

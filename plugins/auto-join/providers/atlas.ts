@@ -6,6 +6,7 @@
 import {
   type AgentApi,
   AgentError,
+  backoffDelay,
   type DiscoveryOptions,
   formatAddress,
   type InternalDiscoveryContext,
@@ -57,7 +58,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
     for (let isFirst = true; !cancel.aborted; isFirst = false) {
       const response = call(options, context, { method: "PUT", path: "/lease", body: registrationOf(agent, pool), cancel });
       registering.set(context, response);
-      let delay = Math.min(renewPauseMin * 2 ** failures, retryPauseMax);
+      let delay = backoffDelay({ min: renewPauseMin, max: retryPauseMax }, failures);
       try {
         delay = renewPause(await response);
         if (isFirst || failures > 0) logger.log("info", "Registered at the rendezvous server", { cluster: pool.toUpperCase() });

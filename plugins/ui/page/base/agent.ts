@@ -1,5 +1,7 @@
 /** The agent behind the page: its name, its features, and whether it still answers. */
+
 import { computed, effect, signal } from "@preact/signals";
+import { backoffDelay } from "../../../../core/limits/backoff.ts";
 import { versionText } from "../../rules/cluster.ts";
 import { request, requestJson, statusOf } from "./api.ts";
 import { tabVisible } from "./connections.ts";
@@ -68,7 +70,7 @@ const freshAgeMax = 5000;
 const retryDelayMax = 30_000;
 
 /** 1, 2, 4 … 30 s. */
-export const retryDelay = (failures: number): number => Math.min(1000 * 2 ** failures, retryDelayMax);
+export const retryDelay = (failures: number): number => backoffDelay({ min: 1000, max: retryDelayMax }, failures);
 
 const attempts = signal(0);
 let respondedAt = Date.now();
