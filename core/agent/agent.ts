@@ -471,6 +471,7 @@ export class Agent implements AgentApi {
       store: this.#role.store,
       clock,
       limits,
+      requestLimiter: this.#role.requestLimiter,
       metrics,
       tokens,
       reboot: this.#reboot,

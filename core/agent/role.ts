@@ -12,6 +12,8 @@ import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
 import type { StoreApi } from "../api/store.ts";
+import type { Command } from "../catalog/model/commands.ts";
+import type { QueryKind } from "../catalog/model/queries.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { CacheBudget } from "../limits/cache-budget.ts";
 import type { InternalContext } from "../plugin/plugin.ts";
@@ -30,6 +32,8 @@ export interface Role {
   readonly rpc: Rpc;
   readonly server: ServerContext | undefined;
   readonly client: ClientContext | undefined;
+  /** Only a server has one. */
+  readonly requestLimiter?: RequestAdmission;
   /** Undefined if this role has no state of its own to save. */
   readonly snapshots: SnapshotApi | undefined;
   readonly autopilot: AutopilotApi;
@@ -69,6 +73,14 @@ export interface Role {
   emitMetrics(): void;
   /** The groups of `consul info` that only this role has. */
   stats(): Readonly<Record<string, StringMap>>;
+}
+
+/** Counts requests against `limits.request_limits`. The methods throw `rate-limited`. */
+export interface RequestAdmission {
+  readonly limitsReads: boolean;
+  admitMethod(method: string): void;
+  admitQuery(kind: QueryKind): void;
+  admitCommand(kind: Command["kind"]): void;
 }
 
 export interface RoleOptions {

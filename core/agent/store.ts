@@ -4,6 +4,7 @@
  * - A request without a token gets the default one. The methods that wait reject with
  *   `permission-denied` for the recovery token, which is never sent.
  * - `limits.rpc_rate` applies. Consul limits what an agent asks of the servers, even if it is one.
+ * - At a server, `limits.request_limits` applies, too (server/request-limiter.ts).
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
 import type { AgentTokensApi } from "../api/acl.ts";
@@ -26,12 +27,14 @@ import type { Clock } from "../ports/clock.ts";
 import type { Counter, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Reboot } from "./local/reboot.ts";
+import type { RequestAdmission } from "./role.ts";
 
 export interface AgentStoreOptions {
   /** The store of the server or client role. */
   readonly store: StoreApi;
   readonly clock: Clock;
   readonly limits: () => AgentConfig["limits"];
+  readonly requestLimiter?: RequestAdmission | undefined;
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
@@ -48,16 +51,18 @@ export class AgentStore implements StoreApi {
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
+  readonly #requestLimiter: RequestAdmission | undefined;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
+  constructor({ store, clock, limits, requestLimiter, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
     this.#onSessionCreated = onSessionCreated;
     this.#store = store;
     this.#tokens = tokens;
     this.#reboot = reboot;
     this.#clock = clock;
     this.#limits = limits;
+    this.#requestLimiter = requestLimiter;
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
     this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
@@ -72,6 +77,7 @@ export class AgentStore implements StoreApi {
     options: ReadOptions,
   ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }> {
     this.#take();
+    this.#requestLimiter?.admitQuery(query.kind);
     return this.#store.read(query, this.#withToken(options));
   }
 
@@ -82,6 +88,7 @@ export class AgentStore implements StoreApi {
   ): Promise<CachedResult<Rendered>> {
     try {
       this.#take();
+      this.#requestLimiter?.admitQuery(request.query.kind);
       const options = this.#withToken(request.options);
       return this.#store.readShared(options === request.options ? request : { ...request, options }, blocking);
     } catch (error) {
@@ -100,6 +107,7 @@ export class AgentStore implements StoreApi {
       // The ACL layer and the RPC encoders read the command before it reaches a log.
       requireValidCommand(command);
       this.#take();
+      this.#requestLimiter?.admitCommand(command.kind);
       const sent = this.#withToken(options);
       return command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
     } catch (error) {
@@ -118,6 +126,7 @@ export class AgentStore implements StoreApi {
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
     this.#take();
+    this.#requestLimiter?.admitMethod("Session.Renew");
     return this.#store.renewSession(id, this.#withToken(options));
   }
 
@@ -132,7 +141,7 @@ export class AgentStore implements StoreApi {
    * by the slower methods.
    */
   #isUnlimited(): boolean {
-    return this.#limits().rpcRate === Number.POSITIVE_INFINITY;
+    return this.#limits().rpcRate === Number.POSITIVE_INFINITY && this.#requestLimiter?.limitsReads !== true;
   }
 
   #orDefault(token: string | undefined): string | undefined {

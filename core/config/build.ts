@@ -198,7 +198,6 @@ function http(values: Values) {
   const writers = values.list("http_config.allow_write_http_from");
   for (const network of writers)
     if (parseNetwork(network) === undefined) values.errors.push(`allow_write_http_from: invalid cidr: ${network}`);
-  const rpcRate = values.number("limits.rpc_rate");
   return {
     http: {
       blockEndpoints: values.list("http_config.block_endpoints"),
@@ -220,14 +219,35 @@ function http(values: Values) {
       rpcMaxConnsPerClient: values.number("limits.rpc_max_conns_per_client"),
       httpsHandshakeTimeout: values.millis("limits.https_handshake_timeout"),
       rpcHandshakeTimeout: values.millis("limits.rpc_handshake_timeout"),
-      rpcRate: rpcRate < 0 ? Number.POSITIVE_INFINITY : rpcRate,
+      rpcRate: rateOf(values, "limits.rpc_rate"),
       rpcMaxBurst: values.number("limits.rpc_max_burst"),
+      requestLimits: requestLimits(values),
     },
     ui: values.flag("ui"),
     uiDir: values.text("ui_dir"),
     uiDashboards: values.map("ui_config.dashboard_url_templates"),
     uiContentPath: withSlashes(values.text("ui_content_path")),
   } satisfies Partial<AgentConfig>;
+}
+
+/** A negative rate means no limit. */
+function rateOf(values: Values, key: Parameters<Values["number"]>[0]): number {
+  const rate = values.number(key);
+  return rate < 0 ? Number.POSITIVE_INFINITY : rate;
+}
+
+function requestLimits(values: Values): AgentConfig["limits"]["requestLimits"] {
+  const given = values.text("limits.request_limits.mode") || "disabled";
+  const mode = (["disabled", "permissive", "enforcing"] as const).find((known) => known === given);
+  if (mode === undefined)
+    values.errors.push(
+      `limits.request_limits.mode: invalid mode: ${goQuote(given)}. Use "disabled", "permissive" or "enforcing"`,
+    );
+  return {
+    mode: mode ?? "disabled",
+    readRate: rateOf(values, "limits.request_limits.read_rate"),
+    writeRate: rateOf(values, "limits.request_limits.write_rate"),
+  };
 }
 
 function checks(values: Values) {

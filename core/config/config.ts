@@ -106,6 +106,12 @@ export interface AgentConfig {
      */
     readonly rpcRate: number;
     readonly rpcMaxBurst: number;
+    /** How many reads and writes per second a server accepts. Infinity means no limit. */
+    readonly requestLimits: {
+      readonly mode: "disabled" | "permissive" | "enforcing";
+      readonly readRate: number;
+      readonly writeRate: number;
+    };
   };
   readonly ui: boolean;
   /** A directory that is served instead of the web UI, or "". */

@@ -44,6 +44,7 @@ export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["http.allowedHosts", "http_config.allowed_hosts"],
   ["http.allowedOrigins", "http_config.allowed_origins"],
   ["limits.httpMaxConnsPerClient", "limits.http_max_conns_per_client"],
+  ["limits.requestLimits", "limits.request_limits.mode"],
   ["limits.rpcMaxConnsPerClient", "limits.rpc_max_conns_per_client"],
   ["limits.rpcMaxBurst", "limits.rpc_max_burst"],
   ["limits.rpcRate", "limits.rpc_rate"],

@@ -98,6 +98,12 @@ export interface ServerContext {
     /** The names of all datacenters, nearest first. */
     byDistance(): readonly string[];
   };
+  /** @unstable `limits.request_limits`, for requests that pass neither `agent.store` nor RPC. */
+  readonly requestLimiter: {
+    readonly isEnabled: boolean;
+    /** Counts a call of an RPC method from an address. Throws `rate-limited` if it is refused. */
+    admitMethod(method: string, source?: string): void;
+  };
   /** Calls a method at the leader. Rejects with `no-leader` if none is known. */
   callLeader<Reply>(call: Call<Reply>, token?: string): Promise<Reply>;
   /** Calls a method at one other server of this datacenter. */

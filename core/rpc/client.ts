@@ -2,8 +2,10 @@
  * Calls to servers. The client keeps one yamux session per server, reuses its streams for further
  * calls, and closes idle sessions.
  */
+
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
+import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
@@ -91,8 +93,7 @@ export class RpcClient {
     options.cancel?.addEventListener("abort", onCancel);
     try {
       const { error, body } = await this.#exchange(lane, method, args, (reader) => readBody(reader, () => timer?.cancel()));
-      // Go's server closes the stream after a call to an unknown method.
-      if (error.startsWith("rpc: ")) void release(lane.stream);
+      if (endsStream(error)) void release(lane.stream);
       else session.giveBack(lane);
       if (error !== "") throw errorFromText(error);
       return body as Body;
@@ -314,6 +315,11 @@ function take(session: Session): Lane {
   }
 }
 
+/** Consul's server closes the stream after an unknown method, and after it has limited a call. */
+function endsStream(error: string): boolean {
+  return error.startsWith("rpc: ") || error === retryElsewhereMessage || error === retryLaterMessage;
+}
+
 /** Closes a stream in the regular way, so that the server does not log an error. */
 async function release(stream: YamuxStream): Promise<void> {
   try {
@@ -331,6 +337,8 @@ const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["ACL bootstrap no longer allowed", "permission-denied"],
   ["ACL not found", "permission-denied"],
   ["RPC rate limit exceeded", "rate-limited"],
+  [retryElsewhereMessage, "rate-limited"],
+  [retryLaterMessage, "rate-limited"],
   ["too many unfinished messages", "rate-limited"],
   ["snapshots are already in progress", "rate-limited"],
   ["another is being restored", "rate-limited"],

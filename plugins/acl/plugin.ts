@@ -47,7 +47,17 @@ function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalCon
   // Plugins stop after the store, whose rejections the issuer would log as failures.
   hooks.onNotify("agentStopping", () => issuer.stop());
   const lifecycle: Lifecycle = { start: async () => issuer.start() };
-  return { admin, lifecycle };
+  return { admin: withRequestLimits(admin, server), lifecycle };
+}
+
+/** For this agent's own HTTP API. The server port counts the calls of other agents. */
+function withRequestLimits(admin: AclAdminApi, { requestLimiter }: ServerContext): AclAdminApi {
+  return {
+    async perform(request, where) {
+      if (requestLimiter.isEnabled) requestLimiter.admitMethod(aclCall(request, where?.token).method);
+      return admin.perform(request, where);
+    },
+  };
 }
 
 function clientAdmin(rpc: Rpc): AclAdminApi {

@@ -60,6 +60,8 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
     const method = methods.get(header(":path"));
     if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
+    // All methods are reads, except this one for operators, which Consul does not limit either.
+    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client);
     if (!semaphore.take(client))
       return { code: statusCodes.resourceExhausted, message: "Too many calls are under way. Try again later" };
     try {

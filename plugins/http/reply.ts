@@ -1,6 +1,7 @@
 /** Creates replies with JSON, with text or without a body, and turns errors into replies. */
 
 import { indentJson } from "../../core/go/json-write.ts";
+import { isRetryElsewhereError, isRetryLaterError } from "../../core/limits/request-limit-errors.ts";
 import { type Bytes, emptyBytes, utf8 } from "../../core/types/bytes.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { SharedBody } from "./gzip.ts";
@@ -91,10 +92,12 @@ const statusOf: Readonly<Partial<Record<ErrorCode, number>>> = {
 
 /**
  * Replies with the message of an error, and with status 500 unless its code has another one. The
- * reply to a rate limit has no text.
+ * reply to a rate limit has no text, except for a server's `request_limits`.
  */
 export function errorReply(error: unknown, headers: readonly string[] = []): HttpReply {
   if (error instanceof HttpError) return textReply(error.status, error.message, [...error.headers, ...headers]);
+  if (isRetryElsewhereError(error)) return textReply(429, messageOf(error), headers);
+  if (isRetryLaterError(error)) return textReply(503, messageOf(error), headers);
   const status = error instanceof AgentError ? (statusOf[error.code] ?? 500) : 500;
   return textReply(status, status === 429 ? "" : messageOf(error), headers);
 }

@@ -50,7 +50,7 @@ const failure = registerComponent(
   pointerTo("responses", "Error"),
   responseOf(
     textResponse(
-      "An error, as plain text. 400: the request is invalid. 401: the feature is off. 403: the token lacks a permission, or the configuration blocks the request. 413: the body is too large. 429: a limit on requests is reached. 500: any other failure, which includes some invalid requests, as in Consul. 501: this agent does not support the request.",
+      "An error, as plain text. 400: the request is invalid. 401: the feature is off. 403: the token lacks a permission, or the configuration blocks the request. 413: the body is too large. 429: a limit on requests is reached. 500: any other failure, which includes some invalid requests, as in Consul. 501: this agent does not support the request. 503: the leader's limit on writes is reached.",
     ),
   ),
 );

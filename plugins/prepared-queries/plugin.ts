@@ -24,6 +24,7 @@ export const preparedQueriesPlugin: InternalPlugin = {
     const executor: QueryExecutor = {
       execute: (execution, options) =>
         agent.store.counted(async () => {
+          server?.requestLimiter.admitMethod("PreparedQuery.Execute");
           const admitted = await authorizeRequest(agent, options, []);
           if (local !== undefined) return local.execute(execution, admitted);
           return rpc.callForList(executeCall(execution, agent.config, admitted.datacenter), admitted);

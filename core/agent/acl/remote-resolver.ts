@@ -7,11 +7,13 @@
  *   deny                           denied                    denied
  *   allow                          all but "acl"             all but "acl"
  */
+
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import { unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import { isRetryElsewhereError } from "../../limits/request-limit-errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
@@ -164,6 +166,8 @@ export class RemoteResolver implements Resolver {
       return entry.caller;
     }
     this.#forget(secret);
+    // The token may well be valid, so its owner must be told to try again.
+    if (isRetryElsewhereError(cause)) throw cause;
     if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
     const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });

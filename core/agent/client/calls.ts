@@ -7,14 +7,18 @@
  *   the server was not reached, or knows no leader     nothing was done: again
  *   the connection ended                               a read again; a write may have been carried out
  *   the server is behind or silent (server-monitor.ts) a read again, at a better one
+ *   the server's `request_limits` refuse the call      nothing was done: again, with backoff
  *   anything else the server says                      its answer
  *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
+
 import type { ReadMeta } from "../../api/store.ts";
 import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
+import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
@@ -123,6 +127,11 @@ export class ServerCalls {
         read?.release();
         const failure = explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
+        if (isRetryElsewhereError(failure.error)) {
+          servers.failed(server);
+          deadline ??= clock.monotonic() + holdTimeout();
+          if (await this.#waitAfterRateLimit(attempt, deadline, cancel)) continue;
+        }
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
         if (needsLeader && read?.outcome === "failed") monitor.onOutage();
@@ -173,6 +182,25 @@ export class ServerCalls {
   avoid(name: string): void {
     const server = this.#options.servers.first();
     if (server?.name === name) this.#options.servers.failed(server);
+  }
+
+  /**
+   * Resolves with whether to make another attempt. Each server is tried once at once. Further
+   * attempts back off, because they add to the load that the servers are shedding.
+   */
+  async #waitAfterRateLimit(attempt: number, deadline: Millis, cancel: Cancel | undefined): Promise<boolean> {
+    const { servers, clock, random, holdTimeout, rejectReason } = this.#options;
+    const retries = attempt - servers.size;
+    if (retries < 0) return true;
+
+    // The client agent that called for another datacenter backs off itself.
+    const isRemote = rejectReason !== undefined;
+    const timeLeft = deadline - clock.monotonic();
+    if (isRemote || timeLeft <= 0 || attempt >= attemptsMax) return false;
+
+    const delay = backoffDelay(requestLimitBackoff(holdTimeout()), retries);
+    await this.#pause(Math.min(randomBetween(random, delay / 2, delay), timeLeft), cancel);
+    return true;
   }
 
   #pause(delay: Millis, cancel: Cancel | undefined): Promise<void> {

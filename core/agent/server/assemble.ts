@@ -42,6 +42,7 @@ import { StateMachine } from "./raft/fsm.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { behindLeaderError } from "./read-barrier.ts";
+import { RequestLimiter } from "./request-limiter.ts";
 import { createQueryCache, ServerStore } from "./store.ts";
 
 /** The parts with which a server talks to other agents. A bundle for the edge has none of them. */
@@ -180,6 +181,13 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
   const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
+  const requestLimiter = new RequestLimiter({
+    clock,
+    logger: logger.child("rpc-rate-limit"),
+    metrics,
+    limits: () => currentConfig().limits.requestLimits,
+    isLeader: () => raft.isLeader(),
+  });
   const store: ServerStore = new ServerStore({
     clock,
     currentConfig,
@@ -193,6 +201,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     budget: { admit: (command, bytes) => disk.admit(budget.admit(command, bytes), bytes, health().servers) },
     sessions,
     requests,
+    requestLimiter,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
@@ -202,7 +211,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
-  return { queryCache, lag, sessions, store, resolver, acl, aclStore };
+  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter };
 }
 
 /** The work that only the leader does. */

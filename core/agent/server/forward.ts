@@ -8,14 +8,18 @@
  *                  └── wait for a leader, for `rpc_hold_timeout` in all
  *
  * Without a leader, a request fails with `No cluster leader` after that time, as in Consul 1.8. A
- * write is only sent again if it was certainly not carried out.
+ * write is only sent again if it was certainly not carried out. That includes one that the leader's
+ * `request_limits` have refused, which is repeated with backoff for the same time.
  *
  * If a leader hangs or is cut off, its answers never come, and all readers here would wait for
  * them. When it no longer leads, idempotent requests fail with `no-leader` at once, and go to its
  * successor. The outcome of a write stays unknown, because the old leader may still answer. When
  * another server has led for `rpc_hold_timeout`, the write fails, too.
  */
+
 import type { AgentConfig } from "../../config/config.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
+import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
@@ -27,6 +31,8 @@ import type { RaftNode } from "./raft/raft-node.ts";
 export const heldMax = 10_000;
 /** The error of those requests. Clients must take it for any other failure to find a leader. */
 export const tooManyHeldError = noLeader();
+/** Writes that wait for the leader's rate limit leave room for requests during an election. */
+const heldForRateLimitMax = heldMax / 2;
 /** The delay between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
@@ -84,20 +90,28 @@ export class LeaderForwarder {
     const { raft, clock, currentConfig } = this.#options;
     let deadline: Millis | undefined;
     let cancel: Cancel | undefined;
+    let refusals = 0;
     for (;;) {
       if (this.#stopped) throw shuttingDown();
+      let refusal: unknown;
       const leader = raft.leader();
       const here = raft.isLeader();
       if (here || leader !== undefined) {
         try {
           return { here, value: here ? await request.here() : await request.there(leader as NodeId) };
         } catch (error) {
-          if (!mayTryAgain(error, { here, repeatable: request.repeatable })) throw here ? error : forwarded(error);
+          if (isRetryLaterError(error)) refusal = forwarded(error);
+          else if (!mayTryAgain(error, { here, repeatable: request.repeatable })) throw here ? error : forwarded(error);
         }
       }
       if (deadline === undefined) {
         deadline = clock.monotonic() + Math.min(currentConfig().rpcHoldTimeout, request.holdMax ?? Infinity);
         cancel = request.ends?.at === "soon" ? delayedCancel(clock, request.ends.cancel) : request.ends?.cancel;
+      }
+      if (refusal !== undefined) {
+        if (clock.monotonic() >= deadline || this.#held.size >= heldForRateLimitMax) throw refusal;
+        await this.#hold(deadline, backoffDelay(requestLimitBackoff(currentConfig().rpcHoldTimeout), refusals++), cancel);
+        continue;
       }
       // A single server that cannot write has no election to wait for.
       if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.noLeaderError();

@@ -62,7 +62,7 @@ interface Open {
 export interface WriteReceiverOptions {
   readonly clock: Clock;
   /** Checks and writes the whole command. */
-  readonly write: (command: Bytes) => Promise<unknown>;
+  readonly write: (command: Bytes, from: NodeId) => Promise<unknown>;
 }
 
 /** The leader's side. */
@@ -101,7 +101,7 @@ export class WriteReceiver {
     this.#forget(key);
     if (entry === undefined || entry.type === entryPiece)
       throw badRequest("the chunks of a large write do not form a valid command");
-    return write(entry.data);
+    return write(entry.data, from);
   }
 
   stop(): void {

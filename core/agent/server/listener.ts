@@ -6,6 +6,7 @@
  *              ──► an archive to save or restore                  core/archive/stream.ts
  *              ──► a protocol of a plugin                         plugins/grpc
  */
+
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
@@ -15,6 +16,7 @@ import { archiveBytesMax } from "../../archive/format.ts";
 import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
 import { Fields } from "../../codec/fields.ts";
 import { type AgentConfig, clientConnectionLimit } from "../../config/config.ts";
+import type { NamedHandler } from "../../endpoints/dispatch/method.ts";
 import { withDatacenterForwarding } from "../../endpoints/dispatch/remote-datacenter.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { ServerProtocol } from "../../plugin/server.ts";
@@ -25,6 +27,7 @@ import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
+import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
 
 export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "lag" | "aclStore"> {
@@ -40,6 +43,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly datacenters: DatacenterRouter;
   readonly acl: AclApi;
   readonly peers: Peers;
+  readonly requestLimiter: RequestLimiter;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -79,7 +83,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     logger: logger.child("rpc"),
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: new Map([
+    handlers: withRequestLimits(options.requestLimiter, [
       ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
@@ -100,6 +104,17 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       handshakeTimeout: config.limits.rpcHandshakeTimeout,
     },
   });
+}
+
+/** As in Consul, a call for another datacenter counts here, and again at the server there. */
+function withRequestLimits(limiter: RequestLimiter, handlers: readonly NamedHandler[]): ReadonlyMap<string, RpcHandler> {
+  const limited = (handler: RpcHandler): RpcHandler => {
+    return (args, call) => {
+      limiter.admitMethod(call.method, call.from.host);
+      return handler(args, call);
+    };
+  };
+  return new Map(handlers.map(([method, handler]) => [method, limited(handler)]));
 }
 
 function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: ListenerOptions): SnapshotApi {

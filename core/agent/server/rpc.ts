@@ -16,6 +16,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Members } from "../members/members.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
+import type { RequestLimiter } from "./request-limiter.ts";
 
 interface ServerRpcOptions {
   readonly datacenter: string;
@@ -23,6 +24,7 @@ interface ServerRpcOptions {
   readonly store: StoreApi;
   readonly members: Members;
   readonly datacenters: DatacenterRouter;
+  readonly requestLimiter: RequestLimiter;
 }
 
 export class ServerRpc implements Rpc {
@@ -47,7 +49,8 @@ export class ServerRpc implements Rpc {
   }
 
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
-    const { datacenter, members } = this.#options;
+    const { datacenter, members, requestLimiter } = this.#options;
+    requestLimiter.admitMethod(call.method);
     const remote = this.#forward(options, (store, token) => store.call(call, { ...options, token }));
     if (remote !== undefined) return remote;
     const { method } = call;

@@ -4,6 +4,7 @@
  *   raft/               the Raft node, its state machine, and recovery
  *   store.ts            reads and writes of the catalog; forward.ts sends them to the leader
  *   listener.ts         the server port; rpc.ts has its methods
+ *   request-limiter.ts  the rate limits for reads and writes
  *   peer-*.ts           requests to the other servers of the cluster
  *   datacenters.ts      requests to remote datacenters
  *   initial-restore.ts  a new cluster that begins with a snapshot
@@ -32,6 +33,7 @@ import type { AutopilotOperations } from "./autopilot.ts";
 import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
 import { decodeRequest } from "./peer-requests.ts";
+import type { RequestLimiter } from "./request-limiter.ts";
 import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
 import { serverStats } from "./stats.ts";
@@ -47,6 +49,7 @@ class Server implements Role {
   readonly rpc: ServerRpc;
   readonly server: ServerContext;
   readonly client = undefined;
+  readonly requestLimiter: RequestLimiter;
   readonly autopilot: AutopilotOperations;
   readonly keyring: KeyringOperations;
   readonly snapshots: SnapshotApi | undefined;
@@ -70,7 +73,7 @@ class Server implements Role {
     this.#network = network;
     const logger = options.logger.child("server");
     const components = assembleServer(options, logger, network);
-    const { acl, aclStore, catalog, store, raft, members, datacenters, calls, sessions, queryCache } = components;
+    const { acl, aclStore, catalog, store, raft, members, datacenters, calls, sessions, queryCache, requestLimiter } = components;
     const { config, nodeId } = options;
     const { clock, metrics } = options.runtime;
     const { datacenter } = config;
@@ -82,7 +85,11 @@ class Server implements Role {
     this.acl = acl;
     this.store = aclStore ?? store;
     this.cluster = components.cluster;
-    this.rpc = new ServerRpc({ datacenter, acl, store: this.store, members, datacenters }, components.endpoints.handlers);
+    this.requestLimiter = requestLimiter;
+    this.rpc = new ServerRpc(
+      { datacenter, acl, store: this.store, members, datacenters, requestLimiter },
+      components.endpoints.handlers,
+    );
     this.server = {
       catalogReader: catalog,
       catalog,
@@ -94,6 +101,7 @@ class Server implements Role {
       members,
       datacenters,
       snapshots: components.snapshots,
+      requestLimiter,
       callLeader: (call, token) => calls.atLeader(call, token),
       callServer: (id, call, timeout, token) => calls.at(id, call, timeout, token),
     };
@@ -178,6 +186,7 @@ class Server implements Role {
       datacenters,
       snapshots,
       handlers,
+      requestLimiter: this.requestLimiter,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });
@@ -186,6 +195,7 @@ class Server implements Role {
   async fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     const { members, datacenters } = this.#components;
     const { datacenter = "" } = where;
+    this.requestLimiter.admitMethod("Internal.EventFire");
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
   }

@@ -52,6 +52,7 @@ import { encodeCommand } from "./raft/fsm.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
+import type { RequestLimiter } from "./request-limiter.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;
@@ -82,6 +83,8 @@ export interface ServerStoreOptions {
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
+  /** Counts what followers forward. All other requests were counted before they got here. */
+  readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }
 
 const restoreKinds: ReadonlySet<Command["kind"]> = new Set(["restoreBegin", "restoreChunk", "restoreEnd", "restoreDiscard"]);
@@ -105,7 +108,7 @@ export class ServerStore implements StoreApi {
     this.#sender = new WriteSender(requests);
     this.#receiver = new WriteReceiver({
       clock,
-      write: (command) => this.#proposeStamped(command),
+      write: (command, from) => this.#proposeStamped(command, from),
     });
   }
 
@@ -290,10 +293,11 @@ export class ServerStore implements StoreApi {
       case "writePiece":
         return toWireResult(await this.#receiver.take(from, request));
       case "write":
-        return toWireResult(await this.#proposeStamped(request.command));
+        return toWireResult(await this.#proposeStamped(request.command, from));
       case "readIndex":
         return this.#readBarrier.readIndex(request.consistent);
       case "renewSession":
+        this.#options.requestLimiter?.admitMethod("Session.Renew", from);
         return this.#renewHere(request.id);
       default:
         return unreachable(request);
@@ -315,13 +319,15 @@ export class ServerStore implements StoreApi {
    * Puts this leader's time into a command that came from another server or has waited. So the
    * times in records come from a single clock.
    */
-  #proposeStamped(data: Bytes): Promise<unknown> {
+  #proposeStamped(data: Bytes, follower?: NodeId): Promise<unknown> {
     const command = tryDecodeZeroCopy(data)?.value as Command | null | undefined;
     if (typeof command?.kind !== "string") throw badRequest("malformed command from another server");
 
     if ("now" in command) Object.assign(command, { now: this.now() });
     // The sender's bytes are never proposed, because an earlier release has not validated them.
-    return this.#propose(command, encodeCommand(command));
+    const validated = encodeCommand(command);
+    if (follower !== undefined) this.#options.requestLimiter?.admitCommand(command.kind, follower);
+    return this.#propose(command, validated);
   }
 
   /** `data` is the encoded command. */

@@ -75,10 +75,6 @@ export const unsupportedKeyGroups: readonly Gap[] = [
   },
   { keys: ["raft_prevote_disabled"], missing: "has no effect; servers always use pre-vote" },
   { keys: ["experiments", "feature_gates"], missing: "Consul's experiments are left out" },
-  {
-    keys: ["limits.request_limits.mode"],
-    missing: "servers do not limit requests per second; set limits.rpc_rate at each agent",
-  },
   { keys: ["limits.rpc_client_timeout"], missing: "has no effect; a request ends with its client, or when its server is gone" },
   { keys: ["advertise_reconnect_timeout"], missing: "has no effect; members reap this agent after their own reconnect_timeout" },
   { keys: ["server_rejoin_age_max"], missing: "has no effect; a server starts however long it was off" },

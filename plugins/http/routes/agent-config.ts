@@ -195,7 +195,10 @@ function interfaces(config: AgentConfig): JsonObject {
     HTTPSPort: ports.https,
     Cache: { EntryFetchMaxBurst: config.cache.fetchMaxBurst, EntryFetchRate: Math.min(config.cache.fetchRate, Number.MAX_VALUE) },
     RPCMaxBurst: config.limits.rpcMaxBurst,
-    RPCRateLimit: Number.isFinite(config.limits.rpcRate) ? config.limits.rpcRate : -1,
+    RPCRateLimit: rateJson(limits.rpcRate),
+    RequestLimitsMode: ["disabled", "permissive", "enforcing"].indexOf(limits.requestLimits.mode),
+    RequestLimitsReadRate: rateJson(limits.requestLimits.readRate),
+    RequestLimitsWriteRate: rateJson(limits.requestLimits.writeRate),
     UnixSocketGroup: config.unixSockets.group,
     UnixSocketMode: config.unixSockets.mode,
     UnixSocketUser: config.unixSockets.user,
@@ -352,3 +355,8 @@ const switchedOff: JsonObject = {
   // The handlers of watches may hold secrets in any argument or header.
   Watches: [],
 };
+
+/** JSON has no Infinity. */
+function rateJson(rate: number): number {
+  return Number.isFinite(rate) ? rate : -1;
+}

@@ -272,6 +272,13 @@ Limits:
   limits.rpc_rate: How many requests per second this agent may make to the servers' state. A negative
     number means no limit.
   limits.rpc_max_burst: How many requests this agent may make in a row before `limits.rpc_rate` applies.
+  limits.request_limits.mode: What a server does with requests beyond its
+    [request rate limits](limits.md#request-rate-limits). `disabled` counts nothing, `permissive` logs
+    and counts them, and `enforcing` also refuses them. Client agents ignore it.
+  limits.request_limits.read_rate: How many reads per second this server accepts from all callers
+    together, after a burst of ten times as many. A negative number means no limit.
+  limits.request_limits.write_rate: How many writes per second this server accepts from all callers
+    together, after a burst of ten times as many. A negative number means no limit.
   limits.rpc_max_conns_per_client: The most connections that one IP address may have open at the server
     port. 0 turns this limit off.
   limits.rpc_handshake_timeout: How long a new connection to the server port may take to announce its

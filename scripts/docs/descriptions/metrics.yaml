@@ -82,6 +82,9 @@ Requests to servers:
   rpc.raft_handoff: Those connections that carry Raft.
   rpc.request: RPC requests that the server has received.
   rpc.request_error: RPC requests that were answered with an error.
+  rpc.rate_limit.exceeded: Requests beyond `limits.request_limits`, with the labels `limit_type`, `op`
+    and `mode`. In permissive mode they were still served.
+  rpc.rate_limit.log_dropped: Those of these requests that were not logged, because another one just was.
   rpc.query: Reads of the server's state.
   rpc.queries_blocking: The blocking queries that are waiting for a change.
   rpc.consistentRead: The time that a consistent read waits for the confirmation of the leadership.

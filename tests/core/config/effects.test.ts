@@ -45,6 +45,7 @@ const samples: Readonly<Record<string, string>> = {
   "kv_history.prefixes[].max_versions": '1 prefix = "x"',
   "kv_history.prefixes[].prefix": '"x" max_versions = 1',
   leave_on_terminate: "false",
+  "limits.request_limits.mode": '"enforcing"',
   log_level: '"trace"',
   node_id: '"3d1219c7-c4c5-404a-aa1f-6d2a48adfda4"',
   non_voting_server: "true server = true",

@@ -620,6 +620,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     rpcHandshakeTimeout: 5000,
     rpcRate: Number.POSITIVE_INFINITY,
     rpcMaxBurst: 1000,
+    requestLimits: { mode: "disabled", readRate: Number.POSITIVE_INFINITY, writeRate: Number.POSITIVE_INFINITY },
   },
   ui: true,
   uiDir: "",

@@ -78,7 +78,7 @@ describe("planReload", () => {
   it("reloadableFields matches the implemented config keys that are marked reloadable", () => {
     const marked = configKeys.filter((row) => row.reloadable && row.status === "built").map((row) => row.key);
     const sharesItsField =
-      /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|kv_history\..*|acl(?!\.tokens\.default).*)$/;
+      /^(check|service|dns_config\.soa\.(retry|expire|min_ttl)|changes\.max_bytes|limits\.request_limits\..*_rate|kv_history\..*|acl(?!\.tokens\.default).*)$/;
     const sharesTls = /^(tls[._]|verify_|ca_|key_file|server_name|enable_agent_tls)/;
     assert.deepEqual(
       [...reloadableFields.values()].sort(),

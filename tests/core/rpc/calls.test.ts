@@ -1,6 +1,7 @@
 import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
+import { retryElsewhereMessage, retryLaterMessage } from "../../../core/limits/request-limit-errors.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
@@ -244,6 +245,21 @@ describe("the server port", () => {
     await assert.rejects(world.settle(client.call(at, "KVS.Apply", {})), { code: "no-leader", message: "No cluster leader" });
     await assert.rejects(world.settle(client.call(at, "KVS.Get", { Key: 5 })), { code: "rejected", message: "Key is not text" });
     assert.equal(text((await world.settle(client.call(at, "KVS.Get", { Key: "k" }))) as Bytes), "k");
+  });
+
+  it("RpcClient opens a new stream after a request limit's error, because Consul's server closes the old one", async () => {
+    const streams = new Set<Cancel>();
+    const { world, client } = await serving({
+      "KVS.Apply": async (args, { cancel }) => {
+        streams.add(cancel);
+        throw new Error(args.text("Error"));
+      },
+    });
+    const fail = (message: string) => world.settle(client.call(at, "KVS.Apply", { Error: message }));
+    for (const message of [retryElsewhereMessage, retryLaterMessage])
+      await assert.rejects(fail(message), { code: "rate-limited" });
+    for (const message of ["first", "second"]) await assert.rejects(fail(message), { code: "rejected" });
+    assert.equal(streams.size, 3);
   });
 
   it("the RPC server closes the stream without a response during shutdown, as Consul's clients expect", async () => {

@@ -1,7 +1,8 @@
 import { ServerCalls } from "../../../../core/agent/client/calls.ts";
 import type { KnownServer, ServerList } from "../../../../core/agent/client/server-list.ts";
+import { retryElsewhereMessage, retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
-import type { RpcClient } from "../../../../core/rpc/client.ts";
+import { errorFromText, type RpcClient } from "../../../../core/rpc/client.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
 import { noServerMonitor } from "../../../support/current-server.ts";
@@ -112,6 +113,64 @@ describe("ServerCalls after a refusal", () => {
         { code },
       );
     });
+});
+
+describe("ServerCalls at servers with request limits", () => {
+  /** Three servers, of which all but `accepting` refuse each call with `message`. */
+  function limited(message: string, { accepting = "", isRemote = false } = {}) {
+    const clock = new VirtualClock();
+    const order = ["s1", "s2", "s3"].map((name) => ({ name, address: { host: name, port: 8300 } }));
+    const called: string[] = [];
+    const logged: string[] = [];
+    const receive = async ({ host }: { readonly host: string }) => {
+      called.push(host);
+      if (host !== accepting) throw errorFromText(message);
+    };
+    const failed = () => void order.push(order.shift() as KnownServer);
+    const random = { uint32: () => 0, fork: () => random };
+    const calls = new ServerCalls({
+      client: { receive } as unknown as RpcClient,
+      servers: { first: () => order[0], size: 3, markResponsive() {}, failed } as unknown as ServerList,
+      monitor: { ...noServerMonitor, onOutage: () => assert.fail("a rate limit is no outage") },
+      clock,
+      random,
+      logger: { log: (_level, line) => void logged.push(line) } as Logger,
+      holdTimeout: () => 7 * second,
+      rejectReason: isRemote ? () => undefined : undefined,
+    });
+    const send = (isRead: boolean) => {
+      const call = calls.call({ method: "KVS.Apply", args: {}, isRead, needsLeader: isRead, timeout: 60 * second }, () => "done");
+      return outcome(
+        clock,
+        call.catch((error: AgentError) => error.code),
+      );
+    };
+    return { called, logged, send };
+  }
+
+  it("ServerCalls sends a rate-limited write to the next server, and logs no error", async () => {
+    const { called, logged, send } = limited(retryElsewhereMessage, { accepting: "s3" });
+    const [result] = await send(false);
+    assert.deepEqual([result, called, logged], ["done", ["s1", "s2", "s3"], []]);
+  });
+
+  it("ServerCalls backs off while all servers limit a read, and gives up after the hold timeout", async () => {
+    const { called, logged, send } = limited(retryElsewhereMessage);
+    const [result] = await send(true);
+    assert.deepEqual([result, called.length, logged], ["rate-limited", 9, ["RPC failed to server"]]);
+  });
+
+  it("ServerCalls tries each server of another datacenter once if they limit a call", async () => {
+    const { called, send } = limited(retryElsewhereMessage, { isRemote: true });
+    const [result] = await send(true);
+    assert.deepEqual([result, called], ["rate-limited", ["s1", "s2", "s3"]]);
+  });
+
+  it("ServerCalls does not repeat a write that the leader has limited", async () => {
+    const { called, send } = limited(retryLaterMessage);
+    const [result] = await send(false);
+    assert.deepEqual([result, called], ["rate-limited", ["s1"]]);
+  });
 });
 
 describe("ServerCalls retries after connection errors", () => {

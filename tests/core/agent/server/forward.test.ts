@@ -1,5 +1,7 @@
-import { LeaderForwarder } from "../../../../core/agent/server/forward.ts";
+import { heldMax, LeaderForwarder } from "../../../../core/agent/server/forward.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
+import { retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
+import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -28,5 +30,54 @@ describe("LeaderForwarder", () => {
     await settle();
     await clock.advance(100);
     assert.equal(response, "new");
+  });
+});
+
+describe("LeaderForwarder at a leader with request limits", () => {
+  const refusal = { code: "rate-limited", message: `rpc error making call: ${retryLaterMessage}` };
+
+  /** The leader refuses all writes before the time `acceptsAt`. */
+  function follower(acceptsAt: number) {
+    const clock = new VirtualClock();
+    const begun = clock.monotonic();
+    const sentAt: number[] = [];
+    const forwarder = new LeaderForwarder({
+      clock,
+      raft: { leader: () => "leader", isLeader: () => false, isSoleVoter: () => false, writeFailure: undefined },
+      currentConfig: () => ({ rpcHoldTimeout: 1600 }) as AgentConfig,
+    });
+    const there = async (): Promise<void> => {
+      const now = clock.monotonic() - begun;
+      sentAt.push(now);
+      if (now < acceptsAt) throw new AgentError("rate-limited", { message: retryLaterMessage });
+    };
+    const write = () => forwarder.forward({ here: () => assert.fail("it follows"), there, repeatable: false, ends: undefined });
+    const run = async (): Promise<void> => {
+      for (let step = 0; step < 20; step++) {
+        await settle();
+        await clock.advance(100);
+      }
+    };
+    return { forwarder, sentAt, write, run };
+  }
+
+  it("LeaderForwarder repeats a rate-limited write until the leader accepts it", async () => {
+    const { sentAt, write, run } = follower(200);
+    await Promise.all([write(), run()]);
+    assert.deepEqual(sentAt, [0, 100, 300]);
+  });
+
+  it("LeaderForwarder backs off, and returns the leader's rate-limit error after the hold timeout", async () => {
+    const { sentAt, write, run } = follower(Number.POSITIVE_INFINITY);
+    await Promise.all([assert.rejects(write(), refusal), run()]);
+    assert.deepEqual(sentAt, [0, 100, 300, 700, 1500, 1600]);
+  });
+
+  it("LeaderForwarder holds a bounded number of rate-limited writes, and ends them at a shutdown", async () => {
+    const { forwarder, write } = follower(Number.POSITIVE_INFINITY);
+    const held = Array.from({ length: heldMax / 2 }, () => write().catch((error: AgentError) => error.code));
+    await assert.rejects(write(), refusal);
+    forwarder.stop();
+    assert.deepEqual(new Set(await Promise.all(held)), new Set(["closed"]));
   });
 });

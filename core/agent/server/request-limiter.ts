@@ -1,0 +1,152 @@
+/**
+ * `limits.request_limits`: a server's token buckets for reads and for writes. A request is counted
+ * where it enters the server, before any other work:
+ *
+ *   RPC on the server port           listener.ts
+ *   gRPC                             plugins/grpc/server.ts
+ *   this agent's HTTP, DNS, plugins  core/agent/store.ts, rpc.ts
+ *   a write from a follower          store.ts
+ *
+ * Raft, autopilot and the leader's routines pass none of these, so they are never limited.
+ */
+import type { Command } from "../../catalog/model/commands.ts";
+import type { QueryKind } from "../../catalog/model/queries.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { readMethods } from "../../endpoints/methods.ts";
+import { RateLimit } from "../../limits/rate-limit.ts";
+import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-limit-errors.ts";
+import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
+import { AgentError } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+
+type OperationType = "read" | "write";
+
+/** As in Consul, a burst may use up the requests of this many seconds. */
+const burstSeconds = 10;
+/** The shortest time between two log lines about the same limit. */
+const logInterval: Millis = 10_000;
+/** The source of a request that did not come through the server port. */
+const localSource = "local";
+
+/** Operators and other servers need these most when a server is overloaded. */
+const exemptMethod = /^(Status\.|Operator\.(?!Usage$)|SnapshotSchedule\.(?!Status$))/;
+
+/** Consul's writes, then ours. As in Consul, every other method counts as a read. */
+const writeMethods: ReadonlySet<string> = new Set(
+  `ACL.AuthMethodDelete ACL.AuthMethodSet ACL.BindingRuleDelete ACL.BindingRuleSet ACL.Login ACL.Logout ACL.PolicyDelete
+   ACL.PolicySet ACL.RoleDelete ACL.RoleSet ACL.TokenDelete ACL.TokenSet AutoEncrypt.Sign Catalog.Deregister Catalog.Register
+   ConfigEntry.Apply ConfigEntry.Delete ConnectCA.ConfigurationSet ConnectCA.Sign ConnectCA.SignIntermediate Coordinate.Update
+   FederationState.Apply Intention.Apply Internal.EventFire KVS.Apply PreparedQuery.Apply Session.Apply Session.Renew Txn.Apply
+   Invite.Create Invite.Redeem Invite.Revoke KVS.HistorySet Repair.CarryOut`.split(/\s+/),
+);
+
+/** The commands of operators' requests, and those with which a server waits for the log. */
+const exemptCommands: ReadonlySet<Command["kind"]> = new Set([
+  "autopilot",
+  "barrier",
+  "restoreBegin",
+  "restoreChunk",
+  "restoreEnd",
+  "restoreDiscard",
+]);
+
+/** For logs and metrics. Other commands appear there under their own kind. */
+const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
+  configEntryDelete: "ConfigEntry.Delete",
+  configEntryPut: "ConfigEntry.Apply",
+  coordinates: "Coordinate.Update",
+  deregister: "Catalog.Deregister",
+  intentionDelete: "Intention.Apply",
+  intentionDeleteBetween: "Intention.Apply",
+  intentionPut: "Intention.Apply",
+  kv: "KVS.Apply",
+  kvHistorySet: "KVS.HistorySet",
+  preparedQueryDelete: "PreparedQuery.Apply",
+  preparedQueryPut: "PreparedQuery.Apply",
+  register: "Catalog.Register",
+  sessionCreate: "Session.Apply",
+  sessionDestroy: "Session.Apply",
+  txn: "Txn.Apply",
+};
+
+export interface RequestLimiterOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** A reload may change them. */
+  readonly limits: () => AgentConfig["limits"]["requestLimits"];
+  readonly isLeader: () => boolean;
+}
+
+/** Each `admit` method counts one request, and throws `rate-limited` if it is refused. */
+export class RequestLimiter {
+  readonly #options: RequestLimiterOptions;
+  readonly #buckets: Partial<Record<OperationType, { readonly rate: number; readonly limit: RateLimit }>> = {};
+  readonly #nextLogAt: Record<OperationType, Millis> = { read: Number.NEGATIVE_INFINITY, write: Number.NEGATIVE_INFINITY };
+
+  constructor(options: RequestLimiterOptions) {
+    this.#options = options;
+  }
+
+  get isEnabled(): boolean {
+    return this.#options.limits().mode !== "disabled";
+  }
+
+  get limitsReads(): boolean {
+    return this.isEnabled && this.#options.limits().readRate !== Number.POSITIVE_INFINITY;
+  }
+
+  admitMethod(method: string, source = localSource): void {
+    if (!this.isEnabled || exemptMethod.test(method)) return;
+    this.#admit(writeMethods.has(method) ? "write" : "read", method, source);
+  }
+
+  admitQuery(kind: QueryKind): void {
+    if (!this.isEnabled) return;
+    const methods: Partial<Record<QueryKind, { readonly method: string }>> = readMethods;
+    this.#admit("read", methods[kind]?.method ?? kind, localSource);
+  }
+
+  admitCommand(kind: Command["kind"], source = localSource): void {
+    if (!this.isEnabled || exemptCommands.has(kind)) return;
+    this.#admit("write", methodsOfCommands[kind] ?? kind, source);
+  }
+
+  #admit(type: OperationType, method: string, source: string): void {
+    const { clock, logger, metrics, limits, isLeader } = this.#options;
+    const { mode, readRate, writeRate } = limits();
+    const rate = type === "read" ? readRate : writeRate;
+    const now = clock.monotonic();
+    if (this.#take(type, rate, now)) return;
+
+    const limitType = `global/${type}`;
+    const isEnforced = mode === "enforcing";
+    metrics.counter("rpc.rate_limit.exceeded", { limit_type: limitType, op: method, mode }).add(1);
+    if (now < this.#nextLogAt[type]) metrics.counter("rpc.rate_limit.log_dropped").add(1);
+    else {
+      this.#nextLogAt[type] = now + logInterval;
+      logger.log("warn", `RPC exceeded allowed rate limit. To allow more, raise limits.request_limits.${type}_rate`, {
+        rpc: method,
+        source_addr: source,
+        limit_type: limitType,
+        limit_enforced: isEnforced,
+        rate,
+      });
+    }
+    if (!isEnforced) return;
+
+    const message = type === "write" && isLeader() ? retryLaterMessage : retryElsewhereMessage;
+    throw new AgentError("rate-limited", { message });
+  }
+
+  #take(type: OperationType, rate: number, now: Millis): boolean {
+    const burst = Math.ceil(rate * burstSeconds);
+    let bucket = this.#buckets[type];
+    // A new rate starts with a full bucket, so that raising it helps at once.
+    if (bucket?.rate !== rate) {
+      bucket = { rate, limit: new RateLimit(burst, now) };
+      this.#buckets[type] = bucket;
+    }
+    return bucket.limit.take(now, rate, burst);
+  }
+}

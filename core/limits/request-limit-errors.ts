@@ -1,0 +1,30 @@
+/**
+ * The errors of a server's `limits.request_limits`. RPC carries only the text of an error, so
+ * Consul's agents and ours recognize these two by it.
+ */
+import { AgentError } from "../types/errors.ts";
+import type { Millis } from "../types/ids.ts";
+import type { BackoffRange } from "./backoff.ts";
+
+export const retryElsewhereMessage = "rate limit exceeded, try again later or against a different server";
+export const retryLaterMessage = "rate limit exceeded for operation that can only be performed by the leader, try again later";
+
+/** Whether a server has refused a request that another server may accept. */
+export function isRetryElsewhereError(error: unknown): boolean {
+  return isRateLimited(error, retryElsewhereMessage);
+}
+
+/** Whether the leader has refused a write, so that no other server can help. */
+export function isRetryLaterError(error: unknown): boolean {
+  return isRateLimited(error, retryLaterMessage);
+}
+
+/** Each agent that passes an error on adds a prefix. */
+function isRateLimited(error: unknown, message: string): boolean {
+  return error instanceof AgentError && error.code === "rate-limited" && error.message.endsWith(message);
+}
+
+/** The pauses between attempts after such an error. As in Consul, they allow about five. */
+export function requestLimitBackoff(holdTimeout: Millis): BackoffRange {
+  return { min: holdTimeout / 16, max: holdTimeout };
+}
