@@ -19,6 +19,11 @@ export function isRetryLaterError(error: unknown): boolean {
   return isRateLimited(error, retryLaterMessage);
 }
 
+/** The server logs these at a limited rate. A further line for each request would undo that. */
+export function isRequestLimitError(error: unknown): boolean {
+  return isRetryElsewhereError(error) || isRetryLaterError(error);
+}
+
 /** Each agent that passes an error on adds a prefix. */
 function isRateLimited(error: unknown, message: string): boolean {
   return error instanceof AgentError && error.code === "rate-limited" && error.message.endsWith(message);

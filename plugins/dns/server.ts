@@ -1,7 +1,9 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
+
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
@@ -208,7 +210,8 @@ export class DnsServer {
     const rcode = rcodeOf(error);
     if (rcode === rcodes.nameError)
       return this.#write(query, flagAuthoritative, this.#options.lookup.missing(settings), transport, settings);
-    this.#options.logger.log("error", "rpc error", { question: questionText(query), error: messageOf(error) });
+    if (!isRequestLimitError(error))
+      this.#options.logger.log("error", "rpc error", { question: questionText(query), error: messageOf(error) });
     return this.#write(query, flagAuthoritative, { ...refused, rcode }, transport, settings);
   }
 

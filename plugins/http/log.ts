@@ -2,6 +2,7 @@
 
 import { formatDuration } from "../../core/go/duration.ts";
 import { redactTokenParameter } from "../../core/go/http-url.ts";
+import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -56,6 +57,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
 
 export function logError(context: { readonly logger: Logger }, request: Logged, error: unknown): void {
   if (error instanceof HttpError || (error instanceof AgentError && unlogged.has(error.code))) return;
+  if (isRequestLimitError(error)) return;
   context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortAccessor(messageOf(error), request) });
 }
 

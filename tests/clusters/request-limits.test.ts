@@ -85,6 +85,7 @@ describe("a cluster with request limits", () => {
     assert.equal(await grpc.subscribe("web").status(), `8 ${elsewhere}`);
     await leader.said(/RPC exceeded allowed rate limit.*limits\.request_limits\.read_rate/);
     assert.equal(await send(leader, "PUT /v1/kv/a", "1"), "ok");
+    assert.doesNotMatch(leader.output, /(Request error|rpc error: question).*rate limit exceeded/);
   });
 
   it("the leader refuses writes beyond write_rate with 503, whichever agent received them", async () => {

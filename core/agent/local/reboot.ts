@@ -9,10 +9,12 @@
  * would end, needs only the agent's own `node:write`, and works with servers of Consul, too.
  * Requests for new sessions wait until it is done.
  */
+
 import type { StoreApi } from "../../api/store.ts";
 import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
 import type { CheckRecord } from "../../catalog/model/records.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
@@ -120,7 +122,10 @@ export class Reboot {
   #repeat(delay: Millis): void {
     if (this.#pendingBoot === undefined || this.#isStopped) return;
     const { logger } = this.#options;
-    const again = (delayMax: Millis): void => this.#schedule(Math.min(delay, delayMax), Math.min(2 * delay, delayMax));
+    const again = (max: Millis): void => {
+      const range = { min: delay, max };
+      this.#schedule(backoffDelay(range, 0), backoffDelay(range, 1));
+    };
     this.#sharedAttempt().then(
       () => again(deniedDelayMax),
       (error: unknown) => {
