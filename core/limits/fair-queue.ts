@@ -53,7 +53,7 @@ export class FairQueue<Item> {
     return item;
   }
 
-  /** Records that a source's last item cost `turns`. It misses a round for each beyond the first. */
+  /** Records that a source's last item cost `turns`. It misses a round for each further turn. */
   charge(name: string, turns: number): void {
     this.#source(name).debt = turns;
   }

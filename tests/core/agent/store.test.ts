@@ -1,3 +1,4 @@
+import type { RequestAdmission } from "../../../core/agent/role.ts";
 import { AgentStore } from "../../../core/agent/store.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
@@ -6,7 +7,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 
 const rejection = { code: "rate-limited", message: "RPC rate limit exceeded" };
 
-function setUp(rpcRate: number, rpcMaxBurst: number) {
+function setUp(rpcRate: number, rpcMaxBurst: number, requestLimiter?: RequestAdmission) {
   const requests: string[] = [];
   const response = { meta: { index: 1, knownLeader: true, lastContact: 0 }, result: [], rendered: {} };
   const store = {
@@ -19,7 +20,7 @@ function setUp(rpcRate: number, rpcMaxBurst: number) {
   } as unknown as StoreApi;
   const clock = new VirtualClock();
   const limits = { rpcRate, rpcMaxBurst } as never;
-  return { requests, clock, limited: new AgentStore({ metrics: noMetrics, store, clock, limits: () => limits }) };
+  return { requests, clock, limited: new AgentStore({ metrics: noMetrics, store, clock, limits: () => limits, requestLimiter }) };
 }
 
 describe("AgentStore rate limiting", () => {
@@ -33,6 +34,19 @@ describe("AgentStore rate limiting", () => {
     await limited.write({ kind: "barrier" });
     await limited.renewSession("id");
     assert.deepEqual(requests, ["sharedNow", "read", "readShared", "write", "renewSession"]);
+  });
+
+  it("AgentStore counts each request against a server's request limits, and lets no synchronous read evade them", async () => {
+    const admitted: string[] = [];
+    const admit = (name: string): void => void admitted.push(name);
+    const requestLimiter = { limitsReads: true, admitMethod: admit, admitQuery: admit, admitCommand: admit };
+    const { limited } = setUp(Number.POSITIVE_INFINITY, 0, requestLimiter);
+    assert.equal(limited.sharedNow("key", "default"), undefined);
+    await limited.read(query, { consistency: "default" });
+    await limited.readShared({ key: "k", query, options: { consistency: "default" }, render: () => ({}) });
+    await limited.write({ kind: "barrier" });
+    await limited.renewSession("id");
+    assert.deepEqual(admitted, ["nodes", "nodes", "barrier", "Session.Renew"]);
   });
 
   it("AgentStore counts each request once against rpc_rate and rejects those beyond rpc_max_burst", async () => {
