@@ -199,4 +199,26 @@ function testOutdatedLogs(consul: string): void {
     await expectAllKeys();
     await expectThirdServer();
   });
+
+  it("a server that is prepared late for Consul with a later file is not elected, and gets the writes since the move", async () => {
+    await start(consul, 2);
+    await expectThirdServer();
+    await stopAndSave([1, 2, 3].map(agent), file);
+    await migrate("in", 1, 2, 3);
+    await start(consulPath, 1, 2, 3);
+    await write();
+    const older = `${file}.older`;
+    await agent(1).retryConsul(["snapshot", "save", older]);
+    await send(1, "PUT", "/v1/kv/given-up", "x");
+    await stopAndSave([1, 2, 3].map(agent), file);
+
+    for (const at of [1, 2]) assert.equal((await run(consulPath, ["migrate", "back", configure(at), "-force", older])).code, 0);
+    await start(consul, 1, 2);
+    await write();
+    // Only the late server and one other can now hold the election.
+    await stop(2);
+    await migrate("back", 3);
+    await start(consul, 3);
+    await expectAllKeys();
+  });
 }

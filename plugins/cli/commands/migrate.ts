@@ -15,6 +15,7 @@ import {
   consulPeersInfoPhrase,
   consulStartBlockerFile,
   migrationSnapshotPath,
+  snapshotTermAfterMove,
   termAfterMove,
 } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
@@ -195,7 +196,8 @@ ${moveRules}`,
     const inventory = new SnapshotInventory();
     const restored = dryRunRestore(context.crypto, archive, verified, (row) => inventory.add(row));
     warnOfUnsupportedEntries(context, { meta, unsupportedEntries: await orFail("Error verifying snapshot", restored) });
-    const fill = (folder: string) => writeForConsul(context, folder, content, meta);
+    const fill = (folder: string, givenUpTerm: number | undefined) =>
+      writeForConsul(context, folder, { content, meta, givenUpTerm });
     const code = await move(call, { to: "Consul", settings, snapshot: { content, meta, inventory }, fill });
     const joinCodes = `${settings.dataDir}/join-codes`;
     if ((await listDirectory(context.host, joinCodes)).length > 0)
@@ -257,9 +259,17 @@ async function move(
 }
 
 /** Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. */
-async function writeForConsul(context: CliContext, raft: string, content: Bytes, saved: ArchiveMeta): Promise<void> {
+async function writeForConsul(
+  context: CliContext,
+  raft: string,
+  {
+    content,
+    meta: saved,
+    givenUpTerm,
+  }: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly givenUpTerm: number | undefined },
+): Promise<void> {
   const { host, crypto, compression } = context;
-  const term = termAfterMove(saved);
+  const term = snapshotTermAfterMove(saved, givenUpTerm);
   const meta = { ...saved, term, id: `${term}-${saved.index}-0` };
   const folder = `${raft}/snapshots/${meta.id}`;
   const crc = new Crc64();
@@ -275,7 +285,7 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
     utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
   );
   // Consul takes its term from the log's store, and this is the only store that all versions read.
-  await writeFileAtomically(host, `${raft}/raft.db`, encodeEmptyLog(term));
+  await writeFileAtomically(host, `${raft}/raft.db`, encodeEmptyLog(termAfterMove(saved)));
   // This file keeps Proconsul out. Without it, Consul would also delete a peers.json unread.
   const info = `${consulPeersInfoPhrase} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
   await writeFileAtomically(host, `${raft}/peers.info`, utf8(info));

@@ -22,8 +22,8 @@ export async function findWriteAfterSnapshot(
   const savedBy: ConsulOrProconsul = meta.release === undefined ? "Consul" : "Proconsul";
   const lastCommit = savedBy === program ? meta.lastCommit : undefined;
   const servers = new Set(meta.servers.map(({ id }) => id));
-  // Consul would elect a late server that has a file with a higher index (`termAfterMove`), and
-  // lose all writes since the move. So no majority may accept a file if there can be a later one.
+  // A server of Consul that has a file with a higher index than the others' skips entries of their
+  // new log after a restart. So no majority may accept a file if there can be a later one.
   const countsEveryEntry = program === "Proconsul" && meta.servers.filter(({ voter }) => voter).length > 1;
   let first: number | undefined;
   for await (const { index, term, effect } of readLogEntries(disk, program, { folder, after })) {

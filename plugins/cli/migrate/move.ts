@@ -43,12 +43,17 @@ import type { SnapshotInventory } from "./report.ts";
 export interface MigrationOptions extends DirectoryOptions {
   readonly to: ConsulOrProconsul;
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory };
-  /** Writes the files of the new folder `raft`. It may find those of an interrupted run. */
-  readonly fill: (folder: string) => Promise<void>;
+  /**
+   * Writes the files of the new folder `raft`. It may find those of an interrupted run.
+   * `givenUpTerm` is the first term of the last move in this direction that was given up.
+   */
+  readonly fill: (folder: string, givenUpTerm: number | undefined) => Promise<void>;
 }
 
 /** The logs of earlier moves. Other folders, such as a backup of root, may not be readable. */
 const logFolder = /^raft(\.(consul|proconsul)(\.\d+)?)?$/;
+/** A later move renames the log of one that was given up to this. */
+const unusedFolder = /^raft\.unused(\.\d+)?$/;
 const mebibyte = 1024 * 1024;
 /** Room for the small files, and for the first entries of the new log. */
 const spareBytesMin = mebibyte;
@@ -121,10 +126,30 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
     );
   if (name !== undefined && log !== undefined) {
     const later = await findWriteAfterSnapshot(directory, `${path}/${name}`, from, snapshot.meta).catch(unreadable);
-    if (later !== undefined) reasons.push(outdated(`${path}/${name} has ${later}`));
+    if (later !== undefined) reasons.push(outdated(`${path}/${name} has ${later}`), checkLaterFiles(move));
     if (!reasons.some(Boolean)) printLine(context, `Checked ${path}/${name}: the snapshot lacks none of its acknowledged writes`);
   }
+  reasons.push(checkRelease(move));
   return { reasons: [...reasons, await checkSpace(directory, move)], address, datacenter };
+}
+
+function isMoveBackOfSeveralVoters({ to, snapshot }: MigrationOptions): boolean {
+  return to === "Consul" && snapshot.meta.servers.filter(({ voter }) => voter).length > 1;
+}
+
+/**
+ * Called for an outdated snapshot. A server of Consul that has a later one restores that at its
+ * next start, and then skips as many entries of the new log as its index is higher.
+ */
+function checkLaterFiles(move: MigrationOptions): string | undefined {
+  if (!isMoveBackOfSeveralVoters(move)) return undefined;
+  return "Another server would accept a later snapshot, and could then also lose writes that are made after the move. Use -force only if you prepare every server with this same file";
+}
+
+/** That release lets Consul begin at the term 1, so any server that is prepared here outranks it. */
+function checkRelease(move: MigrationOptions): string | undefined {
+  if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
+  return "This cluster ran 1.0.0-rc.1. If that release has prepared another server, Consul can elect this one and lose all writes since the move. If Consul already runs, start this server with an empty data directory instead. Use -force only if this release prepares every server";
 }
 
 /**
@@ -172,6 +197,19 @@ async function hasUndoneLog(directory: DataDirectory, { to, sha256 }: MoveRecord
   return log !== undefined && log.last.term > termAfterMove(meta);
 }
 
+async function findGivenUpTerm(
+  directory: DataDirectory,
+  to: ConsulOrProconsul,
+  names: readonly string[],
+): Promise<number | undefined> {
+  let givenUpTerm: number | undefined;
+  for (const name of names.filter((each) => undoneFolder.test(each) || unusedFolder.test(each))) {
+    const record = await readRecord(directory, name);
+    if (record?.to === to && record.start !== undefined) givenUpTerm = Math.max(givenUpTerm ?? 0, record.start.term);
+  }
+  return givenUpTerm;
+}
+
 async function planMove(
   directory: DataDirectory,
   { to, fill, snapshot }: MigrationOptions,
@@ -191,7 +229,7 @@ async function planMove(
   if (!isResumed)
     plan.add(`write the snapshot for ${to} to ${staged}`, async () => {
       await host.makeDirectory(`${path}/${staged}`);
-      await fill(`${path}/${staged}`);
+      await fill(`${path}/${staged}`, await findGivenUpTerm(directory, to, names));
       await writeFileAtomically(host, `${path}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
     });
   for (const name of names) if (name !== staged && (stagedFolder.test(name) || undoneFolder.test(name))) plan.setAside(name);

@@ -434,11 +434,40 @@ describe("consul migrate back", () => {
     }
   });
 
+  it("`consul migrate back` says that a forced outdated snapshot must be the file of every server", async () => {
+    const servers = [nodeId, "b", "c"].map((id) => ({ id, address: "127.9.0.1:8300", voter: true }));
+    const dataDir = await withProconsulLog(directory({}), [userCommand, userCommand]);
+    const warns = async (meta: object) =>
+      /every server with this same file/.test(
+        (await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 1, ...meta }))).output,
+      );
+    assert.deepEqual([await warns({ servers }), await warns({})], [true, false]);
+  });
+
+  it("`consul migrate back` needs -force for several voters of 1.0.0-rc.1, which may have prepared the others", async () => {
+    const servers = [nodeId, "b", "c"].map((id) => ({ id, address: "127.9.0.1:8300", voter: true }));
+    const file = await snapshot({ release: "1.0.0-rc.1", logIndex: 3, servers });
+    const dataDir = await ofProconsul();
+    const refused = await migrate("back", dataDir, file);
+    assert.deepEqual([refused.code, /lose all writes since the move/.test(refused.output)], [1, true]);
+    assert.equal((await migrate("back", dataDir, file, "-force")).code, 0);
+    assert.equal((await migrate("back", await ofProconsul(), await snapshot({ release: "1.0.0-rc.1", logIndex: 3 }))).code, 0);
+  });
+
+  it("`consul migrate back` gives its snapshot a term above those of a move back that was given up", async () => {
+    const dataDir = await ofProconsul();
+    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 40, term: 2 }));
+    assert.equal((await undo(dataDir)).code, 0);
+    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 90, term: 2 }));
+    const lastTermOfFirstMove = termAfterMove({ term: 2, index: 41 }) - 1;
+    assert.deepEqual(readdirSync(join(dataDir, "raft/snapshots")), [`${lastTermOfFirstMove}-90-0`]);
+  });
+
   it("`consul migrate back` keeps all digits of a term above 2^32 in Consul's snapshot and log store", async () => {
     const dataDir = await ofProconsul();
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 5e9, term: 5e12 + 1 }));
-    const meta = readFileSync(join(dataDir, "raft/snapshots/10120000000001-5000000000-0/meta.json"), "utf8");
-    assert.match(meta, /"Term":10120000000001,/);
+    const meta = readFileSync(join(dataDir, "raft/snapshots/5000000000001-5000000000-0/meta.json"), "utf8");
+    assert.match(meta, /"Term":5000000000001,/);
     const store = readFileSync(join(dataDir, "raft/raft.db"));
     assert.equal(store.readBigUInt64BE(store.indexOf("CurrentTerm") + "CurrentTerm".length), 10_120_000_000_001n);
   });
