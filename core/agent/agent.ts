@@ -352,6 +352,7 @@ export class Agent implements AgentApi {
       await this.#antiEntropy.pausedFor(async () => {
         await this.#registrations.reloadAll();
         this.tokens.onReloaded(before.acl);
+        this.#reboot.retryNow();
       });
     } catch (error) {
       this.#config = before;
@@ -455,6 +456,7 @@ export class Agent implements AgentApi {
   #createTokens({ files }: Storage, logger: Logger): AgentTokens {
     const onSet = (): void => {
       this.#onTokenSet?.();
+      this.#reboot.retryNow();
       this.#antiEntropy.syncFull();
       this.#central?.refresh();
     };

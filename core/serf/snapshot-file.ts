@@ -26,6 +26,7 @@ import {
   renderChange,
   renderSnapshot,
   type SnapshotContent,
+  wasContinuedBySerf,
 } from "./snapshot.ts";
 
 // Serf's own values.
@@ -54,8 +55,10 @@ export async function loadSnapshot(
   try {
     const content = await files.get(name);
     if (content === undefined) return undefined;
-    const found = parseSnapshot(text(content), options);
-    const whole = content[content.length - 1] === 10 && found.alive.size < membersMax;
+    const lines = text(content);
+    const found = parseSnapshot(lines, options);
+    // A file of Serf is rewritten, so that the next start can tell whether Serf has had it again.
+    const whole = lines.endsWith("\n") && found.alive.size < membersMax && !wasContinuedBySerf(lines);
     return { ...found, bytes: content.length, whole };
   } catch (error) {
     if (!(error instanceof AgentError) || error.code !== "too-large") throw error;

@@ -60,6 +60,25 @@ export function parseSnapshot(content: string, options: { readonly rejoinAfterLe
   return { alive, clock: clocks.clock, eventClock: clocks["event-clock"], queryClock: clocks["query-clock"], left };
 }
 
+/**
+ * True if Serf's own code has added to the file since it was last rewritten. After each start, Serf
+ * repeats the lines of the members that it finds, while {@link renderChange} adds only differences.
+ */
+export function wasContinuedBySerf(content: string): boolean {
+  /** The last line about each member that is alive. */
+  let lastLines = new Map<string, string>();
+  for (const line of content.split("\n")) {
+    if (line === "leave") lastLines = new Map();
+    if (line.startsWith("not-alive: ")) lastLines.delete(line.slice("not-alive: ".length));
+    if (!line.startsWith("alive: ")) continue;
+
+    const name = line.slice("alive: ".length, line.lastIndexOf(" "));
+    if (lastLines.get(name) === line) return true;
+    lastLines.set(name, line);
+  }
+  return false;
+}
+
 /** The text of a whole file. */
 export function renderSnapshot(content: SnapshotContent): string {
   const { clock, eventClock, queryClock } = content;

@@ -121,7 +121,7 @@ describe("a machine that reboots", () => {
       assert.deepEqual(await pair.sessionsAfter(90_000), new Set([pair.session, session]));
     }));
 
-  it("an agent with a new data directory ends the sessions of the agent that it replaces, but not its own", () =>
+  it("the sessions of an agent end when one with a new ID replaces it, and those of the new agent stay", () =>
     Pair.run(async (pair) => {
       const { host } = pair.client;
       host.crash("process");
@@ -129,6 +129,26 @@ describe("a machine that reboots", () => {
       await pair.restartClient();
       const session = await createNodeSession(pair.client);
       assert.deepEqual(await pair.sessionsAfter(90_000), new Set([session]));
+    }));
+
+  it("an agent with a new data directory and the same ID keeps the node's sessions", () =>
+    Pair.run(async (pair) => {
+      const { host, agent } = pair.client;
+      host.crash("process");
+      host.disk.copyFrom(new SimDisk(host, pair.datacenter.world.random));
+      host.restart();
+      await pair.datacenter.start(host, "c1", { ...asClient, node_id: agent.nodeId });
+      assert.deepEqual(await pair.sessionsAfter(90_000), new Set([pair.session]));
+    }));
+
+  it("a session that a server creates for a new node as soon as it is listed survives", () =>
+    Pair.run(async (pair) => {
+      const starting = pair.datacenter.start(pair.datacenter.host(), "c2", asClient);
+      let session: string | undefined;
+      while (session === undefined)
+        session = await pair.sleep(1).then(() => createNodeSession(pair.server, { node: "c2" }).catch(() => undefined));
+      await starting;
+      assert.deepEqual(await pair.sessionsAfter(90_000), new Set([pair.session, session]));
     }));
 
   it("a clone of a running agent does not end the original's sessions", () =>

@@ -308,8 +308,15 @@ export class Reconciliation {
     const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;
     if (!isSame || health !== "passing" || (service !== undefined && !services.some((entry) => describes(entry, service)))) {
       logger.log("info", "member joined, marking health alive", { member: member.name });
-      if (isTaken)
+      if (isTaken) {
+        // The new agent creates no session until the node has its ID (local/reboot.ts).
+        await this.#endSessions(
+          member.name,
+          Number.POSITIVE_INFINITY,
+          "member was replaced by another agent, ending its session",
+        );
         await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealthCheck("passing"), node);
+      }
       await this.#register(member, service, serfHealthCheck("passing"), isSame ? undefined : node);
     }
     return member.tags["role"] === "consul" && !isServer ? unconfirmedServer : undefined;
@@ -322,18 +329,21 @@ export class Reconciliation {
    * (local/reboot.ts), and Consul ends those of every missing node.
    */
   async #endSessionsUnlessOutlived({ name, tags }: Member): Promise<void> {
-    const { catalog, clock, logger, raft } = this.#options;
+    const { clock } = this.#options;
     const serverStart = clock.wall() - (clock.monotonic() - this.#createdAt);
     if (Number(tags[startTag]) * 1000 > serverStart)
-      for (const session of catalog.evaluate({ kind: "nodeSessions", node: name }).result) {
-        if (session.createIndex > this.#startIndex || !dependsOnNodeHealth(session)) continue;
-        logger.log("info", "member failed while the servers were down, ending its session", {
-          member: name,
-          session: session.id,
-        });
-        await raft.write({ kind: "sessionDestroy", id: session.id, now: clock.wall() });
-      }
+      await this.#endSessions(name, this.#startIndex, "member failed while the servers were down, ending its session");
     this.#missed.delete(foldCase(name));
+  }
+
+  /** Ends the sessions that depend on the node's health, and were created up to `lastIndex`. */
+  async #endSessions(node: string, lastIndex: LogIndex, message: string): Promise<void> {
+    const { catalog, clock, logger, raft } = this.#options;
+    for (const session of catalog.evaluate({ kind: "nodeSessions", node }).result) {
+      if (session.createIndex > lastIndex || !dependsOnNodeHealth(session)) continue;
+      logger.log("info", message, { member: node, session: session.id });
+      await raft.write({ kind: "sessionDestroy", id: session.id, now: clock.wall() });
+    }
   }
 
   async #markFailed(member: Member): Promise<void> {

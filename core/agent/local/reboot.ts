@@ -4,29 +4,37 @@
  * locks of programs that are gone would be held for ever.
  *
  * The file `boot-id` names the boot during which the node's sessions were created. If the machine
- * has another boot ID now, or the data directory is new, the agent deletes its check `serfHealth`
- * and sets it again, in one transaction. That ends exactly the sessions that a failure of the node
- * would end, needs only the agent's own `node:write`, and works with servers of Consul, too.
- * Requests for new sessions wait until it is done.
+ * has another boot ID now, the agent deletes its check `serfHealth` and sets it again, in one
+ * transaction. That ends exactly the sessions that a failure of the node would end, needs only the
+ * agent's own `node:write`, and works with servers of Consul, too. Requests for new sessions wait
+ * until it is done.
+ *
+ * The transaction cannot spare single sessions. So the agent gives it up if it comes late, and
+ * another agent may have created a session for this node meanwhile.
+ *
+ * A new data directory proves no reboot. But if it has given the agent a new ID, the leader ends
+ * the sessions of the earlier agent (leader/reconcile.ts), and new sessions wait for that.
  */
-
-import type { StoreApi } from "../../api/store.ts";
+import type { ReadMeta, StoreApi } from "../../api/store.ts";
 import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
-import type { CheckRecord } from "../../catalog/model/records.ts";
+import type { CheckRecord, SessionRecord } from "../../catalog/model/records.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
+import { wasContinuedBySerf } from "../../serf/snapshot.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { text, utf8 } from "../../types/bytes.ts";
+import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
-import type { Millis } from "../../types/ids.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
 
 const fileName = "boot-id";
-/** The contents of the file for a new data directory, and for a system that has no boot ID. */
+const gossipFileName = "serf/local.snapshot";
+/** Stands for the boot before that of a new data directory. Only 1.0.0-rc.2 has stored it. */
 const noBoot = "none";
+/** The contents of the file for a system that has no boot ID. */
 const unknownBoot = "unknown";
 
 const retryDelayMin: Millis = 250;
@@ -35,6 +43,8 @@ const retryDelayMax: Millis = 5000;
 const deniedDelayMax: Millis = 60_000;
 /** How long a request for a session begins new attempts. */
 const holdMax: Millis = 5000;
+/** An attempt is late this long after a leader has first answered. */
+const lateAfter: Millis = 5000;
 /** A disk that hangs must not keep sessions from being created. */
 const writeTimeout: Millis = 2000;
 /** The refusal of a transaction that would release too many locks. */
@@ -55,6 +65,10 @@ export class Reboot {
   readonly #options: RebootOptions;
   /** This boot, while sessions of an earlier one may exist. */
   #pendingBoot: string | undefined;
+  /** False if the agent only waits until the node is its own. */
+  #hasRebooted = false;
+  /** When a leader first answered, and the index of the sessions then. Later ones are not old. */
+  #firstRead: { readonly at: Millis; readonly index: LogIndex } | undefined;
   #attempt: Promise<"done" | "denied"> | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -65,14 +79,25 @@ export class Reboot {
 
   /** Must come before gossip writes its files, by which a directory is known to have been used. */
   async load(bootId: string = unknownBoot): Promise<void> {
-    const { files } = this.#options;
-    const content = await files.get(fileName);
-    const kept = content && text(content).trim();
-    // Consul and release 1.0.0-rc.1 have no such file, and an upgrade keeps the sessions.
-    const before = kept ?? ((await files.list("serf/local.snapshot")).length > 0 ? unknownBoot : noBoot);
-    const isNew = before === noBoot || (before !== bootId && before !== unknownBoot && bootId !== unknownBoot);
-    if (isNew) this.#pendingBoot = bootId;
-    if (kept !== (isNew ? before : bootId)) await this.#saveBootId(isNew ? before : bootId);
+    const content = await this.#options.files.get(fileName);
+    const saved = content && text(content).trim();
+    const before = await this.#lastBoot(saved);
+    const isComparable = before !== noBoot && before !== unknownBoot && bootId !== unknownBoot;
+    this.#hasRebooted = isComparable && before !== bootId;
+
+    if (this.#hasRebooted || before === noBoot) this.#pendingBoot = bootId;
+    if (!this.#hasRebooted && saved !== bootId) await this.#saveBootId(bootId);
+  }
+
+  /**
+   * The boot during which an agent last used this data directory. Consul and release 1.0.0-rc.1
+   * save no boot ID, so after them it is unknown, even if a file is left from before.
+   */
+  async #lastBoot(saved: string | undefined): Promise<string> {
+    // Gossip reports a file that cannot be read.
+    const gossipFile = await this.#options.files.get(gossipFileName).catch(() => emptyBytes);
+    if (gossipFile === undefined) return saved ?? noBoot;
+    return saved === undefined || wasContinuedBySerf(text(gossipFile)) ? unknownBoot : saved;
   }
 
   start(): void {
@@ -80,8 +105,8 @@ export class Reboot {
   }
 
   /**
-   * Call this when servers have become reachable. Other agents can now create sessions for this
-   * node, and a late attempt would end those, too.
+   * Call this when servers have become reachable, and when the agent has a new token. Other agents
+   * can create sessions for this node, so a late attempt may have to be given up.
    */
   retryNow(): void {
     if (this.#timer !== undefined) this.#schedule(0, retryDelayMin);
@@ -110,7 +135,11 @@ export class Reboot {
       try {
         if ((await this.#sharedAttempt()) === "done") return;
         // A later attempt would end the new session, too.
-        logger.log("warn", "cannot end sessions from before this machine's boot: the agent token needs node:write for this node");
+        if (this.#hasRebooted)
+          logger.log(
+            "warn",
+            "cannot end sessions from before this machine's boot: the agent token needs node:write for this node",
+          );
         return await this.#settle();
       } catch (error) {
         if (this.#isStopped || clock.monotonic() >= deadline) throw error;
@@ -165,7 +194,17 @@ export class Reboot {
     const { id, node, address } = this.#options.node();
     const options = { consistency: "default", token: token() } as const;
     const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, options);
-    if (!mayHideSessions && sessions.meta.isFiltered !== true && !sessions.result.some(dependsOnNodeHealth)) return true;
+    const mayBeHidden = mayHideSessions || sessions.meta.isFiltered === true;
+    if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) return true;
+    if (this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) {
+      if (this.#hasRebooted)
+        logger.log(
+          "warn",
+          "sessions from before this machine's boot were not ended, because newer ones may exist. Destroy any that hold locks",
+        );
+      return true;
+    }
+
     const { result: known } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, options);
     if (known === undefined) return !mayHideSessions;
     const check = known.checks.find(({ checkId }) => checkId === serfHealth);
@@ -175,12 +214,25 @@ export class Reboot {
       throw rejected(
         `The node ${node} still belongs to the agent ${known.node.id} at ${known.node.address}. Try again, or give this agent a name of its own`,
       );
+    if (!this.#hasRebooted) return true;
+
     const rejectReason = await this.#replace(check);
     if (rejectReason?.startsWith("Permission denied")) return false;
     if (rejectReason !== undefined) throw rejected(rejectReason);
     if (sessions.result.some(dependsOnNodeHealth) || mayHideSessions)
       logger.log("info", "ended any sessions of this node from before its machine's boot");
     return true;
+  }
+
+  /** True if the attempt is late, and the node may have got a session since the first one. */
+  #isTooLate({ index }: ReadMeta, visible: readonly SessionRecord[], mayBeHidden: boolean): boolean {
+    const now = this.#options.clock.monotonic();
+    this.#firstRead ??= { at: now, index };
+    const first = this.#firstRead;
+    if (now < first.at + lateAfter) return false;
+    // The index is that of all sessions, so it cannot tell whose have changed.
+    if (mayBeHidden) return index > first.index;
+    return visible.some((session) => dependsOnNodeHealth(session) && session.createIndex > first.index);
   }
 
   /** Returns the reason if the servers refuse. */

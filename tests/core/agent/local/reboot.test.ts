@@ -9,6 +9,7 @@ import { createDisk, denied, isSettled, loggerInto, ownNode, Servers } from "./f
 
 const bound = sessionFields(1, { name: "bound", nodeChecks: ["disk", "serfHealth"] });
 const free = sessionFields(2, { name: "free", nodeChecks: ["disk"] });
+const aliveLine = "alive: n1 10.0.0.1:8301\n";
 const txnError = (what: string) => ({ kind: "txn", results: [], errors: [{ opIndex: 0, what }] });
 
 /** An agent that has loaded its files, and has not started. The boot ID "" stands for none. */
@@ -46,8 +47,14 @@ describe("the sessions of a node after its agent starts", () => {
     [{ "boot-id": "first" }, "", "unknown bound free", 1],
     [{ "boot-id": "unknown" }, "second", "second bound free", 1],
     [{ "serf/local.snapshot": "" }, "second", "second bound free", 1],
-    [{ "node-id": "" }, "second", "second free", 2],
-    [{}, "", "unknown free", 2],
+    [{ "boot-id": "first", "serf/local.snapshot": aliveLine }, "second", "second free", 1],
+    [{ "boot-id": "first", "serf/local.snapshot": `${aliveLine}not-alive: n1\n${aliveLine}` }, "second", "second free", 1],
+    [{ "boot-id": "first", "serf/local.snapshot": `${aliveLine}leave\n${aliveLine}` }, "second", "second free", 1],
+    // Consul has run in between, and has repeated the line.
+    [{ "boot-id": "first", "serf/local.snapshot": aliveLine + aliveLine }, "second", "second bound free", 1],
+    [{ "boot-id": "none" }, "second", "second bound free", 2],
+    [{ "node-id": "" }, "second", "second bound free", 2],
+    [{}, "", "unknown bound free", 2],
   ] as const)
     it(`the boot ID "${bootId}" with the files ${JSON.stringify(files)} ${expected.includes("bound") ? "keeps" : "ends"} sessions`, async () => {
       const { reboot, started, disk, clock, servers, log } = await booted({ files, bootId });
@@ -132,15 +139,37 @@ describe("the sessions of a node after its agent starts", () => {
     });
 
   it("Reboot looks for earlier sessions as soon as servers are reachable, without waiting for its backoff", async () => {
-    const { reboot, started, servers, clock, state } = await booted({ files: {} });
+    const { reboot, started, servers, clock, state } = await booted();
     reboot.retryNow();
     assert.equal(clock.pending, 0, "nothing happens before the start");
     servers.fail(/./, noLeader());
-    assert.equal(await started(), "none bound free");
+    assert.equal(await started(), "first bound free");
     servers.before = () => undefined;
     reboot.retryNow();
     assert.deepEqual([await clock.advance(0).then(state), clock.pending], ["second free", 0]);
   });
+
+  for (const [newer, mayHideSessions, expected] of [
+    [undefined, true, "second free"],
+    ["n1", true, "second bound free newer"],
+    ["n1", false, "second bound free newer"],
+  ] as const)
+    it(`a late token ${newer ? "spares" : "ends"} the ${mayHideSessions ? "hidden" : "visible"} sessions if ${newer ? "one" : "none"} is newer than the first attempt`, async () => {
+      const { reboot, servers, started, state, clock, log } = await booted({ mayHideSessions });
+      servers.fail(/txn/);
+      await started();
+      await clock.advance(35_000);
+      if (newer)
+        servers.apply({
+          kind: "sessionCreate",
+          session: { ...bound, ...sessionFields(3, { name: "newer" }), nodeChecks: ["serfHealth"] },
+          now: 0,
+        });
+      servers.before = () => undefined;
+      reboot.retryNow();
+      assert.deepEqual([await clock.advance(0).then(state), clock.pending], [expected, 0]);
+      assert.equal(/newer ones may exist/.test(log.join()), newer !== undefined);
+    });
 
   it("only new sessions that depend on the rebooted node wait, and they share one transaction", async () => {
     const { reboot, servers } = await booted();
