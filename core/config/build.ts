@@ -277,8 +277,8 @@ function queries(values: Values) {
 }
 
 function raft(values: Values, devMode: boolean) {
-  const raftMultiplier = values.number("performance.raft_multiplier");
-  if (!(raftMultiplier >= 1 && raftMultiplier <= 10))
+  const raftMultiplier = values.has("performance.raft_multiplier") ? values.number("performance.raft_multiplier") : undefined;
+  if (raftMultiplier !== undefined && !(raftMultiplier >= 1 && raftMultiplier <= 10))
     throw configError(`performance.raft_multiplier cannot be ${raftMultiplier}. Must be between 1 and 10`);
   return {
     raftMultiplier,

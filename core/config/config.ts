@@ -136,7 +136,8 @@ export interface AgentConfig {
   readonly discoveryMaxStale: Millis;
   readonly sessionTtlMin: Millis;
 
-  readonly raftMultiplier: number;
+  /** Undefined if the heartbeat timeout adapts. */
+  readonly raftMultiplier: number | undefined;
   readonly raftSnapshotThreshold: number;
   readonly raftSnapshotInterval: Millis;
   readonly raftTrailingLogs: number;

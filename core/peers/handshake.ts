@@ -48,6 +48,8 @@ export interface ServerSelfReport {
   readonly isLeaving: boolean;
   /** Other servers leave it out. */
   readonly isReadReplica?: true;
+  /** The server refuses a forwarded write that names another term. 1.0.0-rc.2 leaves it out. */
+  readonly checksWriteTerm?: true;
 }
 
 /** Sends the handshake, and returns the answer. Rejects unless the server `to` gives it. */
@@ -93,8 +95,16 @@ function reportOf(value: unknown): ServerSelfReport | undefined {
   const { name, address, isLoaded, isLeaving } = fields;
   const [lastIndex, keptIndex] = [asNonNegativeInteger(fields["lastIndex"]), asNonNegativeInteger(fields["keptIndex"])];
   if (typeof name !== "string" || !isText(address) || lastIndex === undefined || keptIndex === undefined) return undefined;
-  const report = { name, address, isLoaded: isLoaded === true, lastIndex, keptIndex, isLeaving: isLeaving === true };
-  return fields["isReadReplica"] === true ? { ...report, isReadReplica: true } : report;
+  return {
+    name,
+    address,
+    isLoaded: isLoaded === true,
+    lastIndex,
+    keptIndex,
+    isLeaving: isLeaving === true,
+    ...(fields["isReadReplica"] === true && { isReadReplica: true }),
+    ...(fields["checksWriteTerm"] === true && { checksWriteTerm: true }),
+  };
 }
 
 function isText(value: unknown): value is string {

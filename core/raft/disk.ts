@@ -13,6 +13,9 @@
  * entries, so that the follower's reads stay fresh. If too many entries wait for the disk, it goes
  * on as after a failed write.
  *
+ * A leader whose disk is slow or hangs goes on from its memory, too, and hands over if the others
+ * can lead without it (transfer.ts).
+ *
  * After a failed write, the server does not lead, campaign, vote or acknowledge, so it counts for
  * every majority as one that is down. It still follows a leader: it keeps entries in memory, and
  * applies those that are committed, so that its reads stay fresh. Its replies have `cannotWrite`.
@@ -29,7 +32,7 @@ import { onOwnVoteDurable } from "./election.ts";
 import type { WriteTicket } from "./messages.ts";
 import { advanceCommit, sendPendingAcknowledgement, truncate } from "./replication.ts";
 import type { RaftState } from "./state.ts";
-import { transferImmediately } from "./transfer.ts";
+import { sendTimeoutNowIfReady, transferImmediately } from "./transfer.ts";
 
 export interface TakenWrite {
   readonly write: RaftWrite;
@@ -115,6 +118,7 @@ export function onWritten(raft: RaftState, ticket: WriteTicket): void {
   if (waitAnew) waitForElection(raft);
   sendPendingAcknowledgement(raft);
   advanceCommit(raft);
+  sendTimeoutNowIfReady(raft);
 }
 
 /**
@@ -168,7 +172,7 @@ export function enterCannotWriteState(raft: RaftState): void {
  */
 function waitForElection(raft: RaftState): void {
   if (raft.role === "leader") return;
-  raft.drawElectionDeadline(raft.role === "follower" ? raft.timing.heartbeat : raft.timing.election);
+  raft.drawElectionDeadline();
 }
 
 /**

@@ -244,9 +244,9 @@ export class RaftDriver {
   }
 
   /**
-   * Resolves when the entry is applied on this server. Rejects with `no-leader`, `rate-limited`,
-   * `too-large`, `timeout` or `closed`. After `no-leader` the entry may still be committed, by the
-   * next leader, if leadership was lost after the proposal.
+   * Resolves when the entry is applied on this server. Rejects with `no-leader`, `rate-limited` or
+   * `too-large` if it will never be applied. After `leadership-lost`, `timeout` or `closed`, it may
+   * still be committed.
    */
   propose(data: Bytes, type: number = entryCommand): Promise<AppliedProposal> {
     if (data.length > this.#machine.limits.entryBytesMax) {
@@ -356,7 +356,7 @@ export class RaftDriver {
   }
 
   /**
-   * Hands leadership to `to` or, if undefined, to the voter with the longest log. `onLeader`
+   * Hands leadership to `to` or, if undefined, to the first voter that has the whole log. `onLeader`
    * reports the outcome.
    */
   transferLeadership(to?: NodeId): void {
@@ -439,7 +439,7 @@ export class RaftDriver {
     switch (event.kind) {
       case "role":
         this.#metrics.onRole(event.role, event.leader, this.#clock.monotonic());
-        if (event.role !== "leader") this.#requests.leadershipLost(this.writeFailure);
+        this.#settleProposals(event);
         this.#options.onLeader({
           role: event.role,
           isLeader: event.role === "leader",
@@ -476,6 +476,14 @@ export class RaftDriver {
       default:
         unreachable(event);
     }
+  }
+
+  /** Decides what becomes of the proposals in the log when the role changes. */
+  #settleProposals({ role, stepDown }: Extract<RaftEvent, { kind: "role" }>): void {
+    const hasSuccessor = stepDown === "higher-term" || stepDown === "disk-hangs";
+    if (hasSuccessor) this.#requests.awaitOutcomes();
+    // New proposals must not queue behind those of an earlier term, whose indexes may be higher.
+    else if (stepDown !== undefined || role === "leader") this.#requests.leadershipLost(this.writeFailure);
   }
 
   /** The disk lane. One write is in flight; whatever arrives meanwhile goes into the next one. */

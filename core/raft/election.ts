@@ -13,7 +13,7 @@
  */
 import { randomBetween } from "../ports/random.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
-import type { PreVoteReply, PreVoteRequest, VoteReply, VoteRequest } from "./messages.ts";
+import type { PreVoteReply, PreVoteRequest, RaftMessage, VoteReply, VoteRequest } from "./messages.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import { readLeaseDuration } from "./reads.ts";
 import { beginLeadership } from "./replication.ts";
@@ -32,6 +32,30 @@ const turnsPerTimeout = 50;
 const firstTurn = 0.25;
 /** Servers that reach the same voter again campaign within this fraction of the timeout. */
 const reconnectSpreadsPerTimeout = 10;
+
+/** Called for each message from the leader that this server follows. */
+export function onLeaderContact(raft: RaftState, message: RaftMessage): void {
+  const { adaptiveTimeout, now } = raft;
+  if (adaptiveTimeout !== undefined && message.kind === "heartbeat" && message.timeout !== undefined) {
+    adaptiveTimeout.set(now, message.timeout);
+    raft.announcedTimeout = adaptiveTimeout.at(now);
+  }
+
+  raft.lastLeader = message.from;
+  raft.leaderContact = now;
+  raft.lastLed = now;
+  raft.refusesVotesUntil = now + (raft.announcedTimeout ?? raft.timing.heartbeat);
+  raft.drawElectionDeadline();
+}
+
+/**
+ * Called when a leader that this server has given up on turns out to be alive. The election was
+ * unnecessary, and a longer timeout avoids the next one.
+ */
+export function onLastLeaderAlive(raft: RaftState): void {
+  raft.lastLeader = undefined;
+  raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - raft.leaderContact);
+}
 
 /** Called when the election timeout has run out. */
 export function onElectionTimeout(raft: RaftState): void {
@@ -128,7 +152,7 @@ export function onVote(raft: RaftState, request: VoteRequest): void {
     free && raft.role === "follower" && raft.leader === undefined && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
   if (granted) {
     if (raft.votedFor === undefined) raft.changeHardState(raft.term, request.from);
-    raft.drawElectionDeadline(raft.timing.heartbeat);
+    raft.drawElectionDeadline();
   }
   raft.send({ kind: "voteReply", from: raft.id, to: request.from, term: raft.term, granted });
 }
@@ -165,7 +189,7 @@ export function onLeaderGone(raft: RaftState): void {
 /** Makes {@link hearsLeader} false from the end of the last leader's lease on, and returns that. */
 export function refuseVotesUntilLeaseEnd(raft: RaftState): Millis {
   const leaseEnd = raft.leaderContact + readLeaseDuration(raft);
-  raft.leaderContact = leaseEnd - raft.timing.heartbeat;
+  raft.refusesVotesUntil = leaseEnd;
   return leaseEnd;
 }
 
@@ -185,7 +209,7 @@ export function onPeerConnected(raft: RaftState, peer: NodeId): void {
  * not help another server to be elected then. In term 0 there was no leader yet.
  */
 function hearsLeader(raft: RaftState): boolean {
-  return raft.role === "leader" || (raft.term > 0 && raft.now < raft.leaderContact + raft.timing.heartbeat);
+  return raft.role === "leader" || (raft.term > 0 && raft.now < raft.refusesVotesUntil);
 }
 
 function countVotes(raft: RaftState): void {

@@ -121,6 +121,8 @@ export interface Heartbeat extends Envelope {
   readonly kind: "heartbeat";
   readonly commit: LogIndex;
   readonly round: number;
+  /** How long followers should wait for the next message; see adaptive-timeout.ts. */
+  readonly timeout?: Millis;
 }
 export interface HeartbeatReply extends Envelope {
   readonly kind: "heartbeatReply";
@@ -216,8 +218,10 @@ export type RaftInput =
   | { readonly kind: "writeFailed"; readonly ticket: WriteTicket }
   /** The state machine has applied everything up to `index`. */
   | { readonly kind: "applied"; readonly index: LogIndex }
-  /** Hands leadership to this voter or, if undefined, to the voter with the longest log. */
+  /** Hands leadership to this voter or, if undefined, to the first that has the whole log. */
   | { readonly kind: "transfer"; readonly to: NodeId | undefined }
+  /** Work follows that can pause this leader. An adaptive timeout grows to its maximum. */
+  | { readonly kind: "expectPauses" }
   /**
    * The process of this server has ended: its connections closed, and it refused a new one. If it
    * led, its followers campaign at once. For a connection that merely broke, use `unreachable`: a
@@ -322,7 +326,12 @@ export interface RaftTiming {
    */
   readonly heartbeat: Millis;
   /**
-   * A candidate tries again after one to two times this long. A leader steps down when a disk write
+   * If present, the heartbeat timeout adapts between this and `heartbeat`, and the leader sends
+   * heartbeats often enough for this one. See adaptive-timeout.ts.
+   */
+  readonly heartbeatMin?: Millis;
+  /**
+   * A candidate tries again after one to two times this long. A leader hands over when a disk write
    * takes this long.
    */
   readonly election: Millis;
@@ -415,9 +424,17 @@ export const defaultLimits: RaftLimits = {
   trailingBytesMax: 32 * 1024 * 1024,
 };
 
-/** The timeouts of Consul 1.8 for a `raft_multiplier` from 1 to 10, or those of dev mode. */
-export function raftTiming(multiplier: number, devMode: boolean): RaftTiming {
+/** Consul's default for `raft_multiplier`. */
+const multiplierDefault = 5;
+
+/**
+ * The timeouts of Consul 1.8 for a `raft_multiplier` from 1 to 10, or those of dev mode. Without a
+ * multiplier, Consul's default is the maximum of an adaptive heartbeat timeout. The other timeouts
+ * stay long then, because they do not delay a failover.
+ */
+export function raftTiming(multiplier: number | undefined, devMode: boolean): RaftTiming {
   if (devMode) return { heartbeat: 35, election: 52, lease: 20 };
+  if (multiplier === undefined) return { ...raftTiming(multiplierDefault, false), heartbeatMin: 800 };
   return { heartbeat: 1000 * multiplier, election: 1000 * multiplier, lease: 500 * multiplier, readLease: 100 };
 }
 

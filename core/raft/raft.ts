@@ -17,8 +17,8 @@
  *  - A server sends no message of a term before it has stored that term durably. It acknowledges
  *    entries only once they are durable.
  *  - purged ≤ snapshot ≤ applied ≤ committed ≤ last
- *  - A leader steps down when its disk finishes no part of a write for an election timeout, while
- *    a majority is ahead of it. Otherwise its heartbeats would let it stay leader with a dead disk.
+ *  - A leader hands over when its disk finishes no part of a write for an election timeout, if a
+ *    majority can write without it. Otherwise its heartbeats would let it lead with a dead disk.
  *  - After a failed write, a server promises nothing until it can write again. Meanwhile it
  *    follows the leader in memory (disk.ts).
  *
@@ -44,6 +44,8 @@ import {
 import {
   mayConsiderVoteRequest,
   onElectionTimeout,
+  onLastLeaderAlive,
+  onLeaderContact,
   onLeaderGone,
   onPeerConnected,
   onPreVote,
@@ -90,7 +92,7 @@ import {
   requestSnapshot,
 } from "./snapshots.ts";
 import { RaftState } from "./state.ts";
-import { beginTransfer, onTransferTimeout } from "./transfer.ts";
+import { beginTransfer, onDiskDeadline, onTransferTimeout } from "./transfer.ts";
 
 /**
  * The content of the stores when the server started. The state machine must be restored from
@@ -145,6 +147,7 @@ export class RaftMachine implements Machine<RaftInput> {
   constructor(options: RaftMachineOptions) {
     const { id, random, timing, now, restored } = options;
     assert(timing.lease <= timing.heartbeat, "a lease ends before a new leader can be elected");
+    assert((timing.readLease ?? timing.lease) <= (timing.heartbeatMin ?? timing.heartbeat), "votes are refused during a lease");
     const { snapshot } = restored;
     const membership = restoredMembership(restored, options.recovered);
     if (membership === undefined)
@@ -169,7 +172,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (this.#raft.term < since) this.#raft.changeHardState(since, undefined);
     const untouched = restored.entries.length === 0 && snapshot === undefined;
     if (options.bootstrap !== undefined && untouched) this.#bootstrap(options.bootstrap);
-    this.#raft.drawElectionDeadline(timing.heartbeat);
+    this.#raft.drawElectionDeadline();
     // The survivors of a lost cluster may agree on a log without some committed entries.
     if (options.recovered === undefined) this.#raft.committedBefore = restored.committed ?? 0;
     if (restored.cannotWrite === true) enterCannotWriteState(this.#raft);
@@ -212,12 +215,16 @@ export class RaftMachine implements Machine<RaftInput> {
         onApplied(raft, input.index);
         break;
       case "transfer":
-        beginTransfer(raft, input.to);
+        beginTransfer(raft, input.to, "higher-term");
+        break;
+      case "expectPauses":
+        raft.adaptiveTimeout?.set(now, raft.adaptiveTimeout.max);
         break;
       case "bootstrap":
         this.#onBootstrap(input.configuration, input.term);
         break;
       case "peerGone":
+        if (raft.lastLeader === input.peer) raft.lastLeader = undefined;
         if (raft.leader === input.peer && raft.role === "follower") onLeaderGone(raft);
         else raft.leadership?.progress.get(input.peer)?.forget();
         break;
@@ -352,11 +359,13 @@ export class RaftMachine implements Machine<RaftInput> {
   /**
    * The highest index that the state machine may apply now. A committed entry is durable on a
    * majority, so a follower does not wait for its own disk. A leader does: its clients then wait,
-   * too, which limits the entries that it has only in memory.
+   * too, which limits the entries that it has only in memory. But it does not wait for a slow disk,
+   * because all its reads would wait as well. snapshots.ts then limits these entries.
    */
   get applicableIndex(): LogIndex {
-    const { log, lacksSnapshot, leadership } = this.#raft;
-    let index = leadership === undefined ? log.committed : Math.min(log.committed, Math.max(log.durable, log.applied));
+    const { log, lacksSnapshot, leadership, diskSlow } = this.#raft;
+    const waitsForDisk = leadership !== undefined && !diskSlow;
+    let index = waitsForDisk ? Math.min(log.committed, Math.max(log.durable, log.applied)) : log.committed;
     // No snapshot can be saved within a command. If the leader were lost there, this server could
     // neither write again nor help to elect the leader whose first entry ends the command.
     while (lacksSnapshot && index > log.applied && isNonFinalPiece(log.entryAt(index))) index--;
@@ -387,6 +396,10 @@ export class RaftMachine implements Machine<RaftInput> {
   get isSoleVoter(): boolean {
     return this.#raft.isSoleVoter;
   }
+  /** True while this leader is handing over to another server. */
+  get isTransferring(): boolean {
+    return this.#raft.leadership?.transfer !== undefined;
+  }
   /** True from a failed write until the store can continue the log again. */
   get cannotWrite(): boolean {
     return this.#raft.cannotWrite;
@@ -411,6 +424,17 @@ export class RaftMachine implements Machine<RaftInput> {
   }
   get limits(): RaftLimits {
     return this.#raft.limits;
+  }
+
+  /** The heartbeat timeout that this server announces or was told, and otherwise its fixed one. */
+  heartbeatTimeout(now: Millis): Millis {
+    const { adaptiveTimeout, announcedTimeout, role, timing } = this.#raft;
+    return (role === "leader" ? adaptiveTimeout?.at(now) : announcedTimeout) ?? timing.heartbeat;
+  }
+
+  /** The term of the entry at `index`, if that is known. */
+  termAt(index: LogIndex): Term | undefined {
+    return this.#raft.log.termAt(index);
   }
 
   /** The entry at `index`, if it is retained. For tests and inspection. */
@@ -501,12 +525,12 @@ export class RaftMachine implements Machine<RaftInput> {
       return;
     }
     onTransferTimeout(raft);
-    // A leader whose disk hangs can make nothing durable, and one that hears no majority may have
-    // been replaced.
-    if (raft.now >= raft.diskDeadline || hasLostQuorumContact(raft)) {
-      raft.becomeFollower(raft.term, undefined, raft.now >= raft.diskDeadline ? "disk-hangs" : "no-majority");
+    // A leader that hears no majority may have been replaced.
+    if (hasLostQuorumContact(raft)) {
+      raft.becomeFollower(raft.term, undefined, "no-majority");
       return;
     }
+    if (raft.now >= raft.diskDeadline) onDiskDeadline(raft);
     if (raft.now >= raft.leadership.nextHeartbeat) sendHeartbeats(raft);
   }
 
@@ -515,6 +539,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (message.to !== raft.id || message.from === raft.id || message.term > termMax) return;
     const leads = message.kind === "append" || message.kind === "heartbeat" || message.kind === "snapshotChunk";
     if (raft.cannotWrite && !leads) return;
+    if (message.from === raft.lastLeader && raft.leader !== raft.lastLeader) onLastLeaderAlive(raft);
     switch (message.kind) {
       case "preVote":
         onPreVote(raft, message);
@@ -531,7 +556,7 @@ export class RaftMachine implements Machine<RaftInput> {
       return;
     }
     if (leads) {
-      if (!this.#follow(message.term, message.from)) return;
+      if (!this.#follow(message)) return;
     } else if (message.term > raft.term) {
       raft.becomeFollower(message.term, undefined);
     }
@@ -575,16 +600,15 @@ export class RaftMachine implements Machine<RaftInput> {
    * leader, which happens only if there are two histories (conflict.ts). A leader then steps down,
    * so that the next term brings the conflict to light.
    */
-  #follow(term: Term, leader: NodeId): boolean {
+  #follow(message: RaftMessage): boolean {
     const raft = this.#raft;
+    const { term, from: leader } = message;
     if (term === raft.term && raft.leader !== undefined && raft.leader !== leader) {
       if (raft.role === "leader") raft.becomeFollower(term + 1, undefined);
       return false;
     }
     if (term > raft.term || raft.leader !== leader) raft.becomeFollower(term, leader);
-    else raft.drawElectionDeadline(raft.timing.heartbeat);
-    raft.leaderContact = raft.now;
-    raft.lastLed = raft.now;
+    onLeaderContact(raft, message);
     return true;
   }
 

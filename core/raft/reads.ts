@@ -22,12 +22,15 @@
  * it asks for the time. Use consistent reads if you suspend such machines.
  */
 import type { EpochMillis, Millis } from "../types/ids.ts";
+import type { Heartbeat } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import type { Leadership, RaftState } from "./state.ts";
 
 /** Heartbeat rounds that a leader sends per heartbeat timeout. */
 const roundsPerTimeout = 10;
+/** The same for the minimum of an adaptive timeout, which by default gives ten rounds a second. */
+const roundsPerTimeoutMin = 8;
 /**
  * The maximum number of rounds whose sending times are remembered. An answer to an older round
  * proves nothing any more.
@@ -48,7 +51,7 @@ const wallBackMax: Millis = 5;
 export function sendHeartbeats(raft: RaftState): void {
   const { leadership, log } = raft;
   if (leadership === undefined) return;
-  leadership.nextHeartbeat = raft.now + raft.timing.heartbeat / roundsPerTimeout;
+  leadership.nextHeartbeat = raft.now + heartbeatInterval(raft);
   if (leadership.progress.size === 0) return;
   leadership.round++;
   leadership.roundTimes.push(raft.now);
@@ -57,12 +60,18 @@ export function sendHeartbeats(raft: RaftState): void {
     leadership.roundTimes.shift();
     leadership.roundLeads.shift();
   }
+  const timeout = raft.adaptiveTimeout?.at(raft.now);
   for (const [to, progress] of leadership.progress) {
     // Never more than the follower is known to hold: beyond that, its log may still differ from the
     // leader's.
     const commit = Math.min(log.committed, progress.match);
-    raft.send({ kind: "heartbeat", from: raft.id, to, term: raft.term, commit, round: leadership.round });
+    const heartbeat: Heartbeat = { kind: "heartbeat", from: raft.id, to, term: raft.term, commit, round: leadership.round };
+    raft.send(timeout === undefined ? heartbeat : { ...heartbeat, timeout });
   }
+}
+
+function heartbeatInterval({ timing }: RaftState): Millis {
+  return timing.heartbeatMin === undefined ? timing.heartbeat / roundsPerTimeout : timing.heartbeatMin / roundsPerTimeoutMin;
 }
 
 /** Notes that a server has answered a heartbeat round. */
@@ -79,6 +88,7 @@ export function recountHeartbeatQuorum(raft: RaftState): void {
   if (leadership === undefined) return;
   // A lease that the leader had as the only voter is over. The next round renews it.
   leadership.leaseUntil = Number.NEGATIVE_INFINITY;
+  leadership.roundAcknowledgedAt = raft.now;
   if (raft.isSoleVoter) releaseReads(raft, leadership, Number.POSITIVE_INFINITY);
   else sendHeartbeats(raft);
 }
@@ -161,6 +171,9 @@ function advanceRound(raft: RaftState, leadership: Leadership): void {
   );
   if (acknowledged <= leadership.roundAcknowledged) return;
   leadership.roundAcknowledged = acknowledged;
+  // A gap between the answers was caused by a pause of this leader, of the network or of a majority.
+  raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - leadership.roundAcknowledgedAt);
+  leadership.roundAcknowledgedAt = raft.now;
   const oldest = leadership.round - leadership.roundTimes.length + 1;
   const sentAt = leadership.roundTimes[acknowledged - oldest];
   if (sentAt !== undefined && !leadership.handedOver) {

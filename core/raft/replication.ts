@@ -20,7 +20,6 @@ import {
   type AppendReply,
   type Configuration,
   entryConfiguration,
-  entryNoop,
   type Heartbeat,
   type HeartbeatReply,
   type MembershipChange,
@@ -31,7 +30,7 @@ import type { Progress } from "./progress.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import { onRoundAcknowledged, recountHeartbeatQuorum, sendHeartbeats } from "./reads.ts";
 import type { RaftState } from "./state.ts";
-import { sendTimeoutNowIfCaughtUp } from "./transfer.ts";
+import { sendTimeoutNowIfReady, transferImmediately } from "./transfer.ts";
 
 /**
  * Begins the term of a newly elected leader with an empty entry, since a leader may commit by
@@ -39,7 +38,7 @@ import { sendTimeoutNowIfCaughtUp } from "./transfer.ts";
  */
 export function beginLeadership(raft: RaftState): void {
   raft.becomeLeader();
-  appendEntry(raft, entryNoop, new Uint8Array(0));
+  raft.appendNoop();
   if (raft.membership.unwritten) writeConfiguration(raft, raft.membership.configuration);
   sendHeartbeats(raft);
 }
@@ -101,7 +100,7 @@ export function onConfigurationChanged(raft: RaftState): void {
   raft.events.push({ kind: "configuration", configuration: raft.membership.configuration, index: raft.membership.index });
   raft.followServers();
   if (raft.leadership !== undefined) recountHeartbeatQuorum(raft);
-  else if (raft.role === "follower") raft.drawElectionDeadline(raft.timing.heartbeat);
+  else if (raft.role === "follower") raft.drawElectionDeadline();
 }
 
 /**
@@ -256,7 +255,7 @@ function commitTo(raft: RaftState, index: LogIndex): void {
   const target = Math.min(index, log.last);
   if (target <= log.committed) return;
   if (leadership !== undefined) {
-    if (log.committed <= log.durable) leadership.overtakenAt = raft.now;
+    if (log.committed <= log.durable || leadership.overtakenAt === undefined) leadership.overtakenAt = raft.now;
     // Only entries that this leader appended were counted. Older ones, which it had when it was
     // elected, may be committed later and are not subtracted.
     const counted = Math.max(log.committed, leadership.firstIndex - 1);
@@ -281,7 +280,7 @@ export function onAppendReply(raft: RaftState, reply: AppendReply): void {
     progress.becomeReplicate();
   if (!news) return;
   advanceCommit(raft);
-  sendTimeoutNowIfCaughtUp(raft);
+  sendTimeoutNowIfReady(raft);
 }
 
 function onRefused(raft: RaftState, progress: Progress, reply: AppendReply): void {
@@ -312,7 +311,9 @@ export function advanceCommit(raft: RaftState): void {
   commitTo(raft, reached);
   // A leader that removed itself from the configuration leads until that change is committed, and
   // no longer (dissertation section 4.2.2).
-  if (membership.index <= log.committed && !raft.isVoter) raft.becomeFollower(raft.term, undefined, "no-voter");
+  if (membership.index > log.committed || raft.isVoter) return;
+  transferImmediately(raft);
+  raft.becomeFollower(raft.term, undefined, "no-voter");
 }
 
 /** The caller already follows the sender in its term. */

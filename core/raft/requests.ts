@@ -19,6 +19,8 @@ import { type AppliedProposal, proposalDroppedError, Waiter, WaiterQueue } from 
 
 /** How long a proposal or read may wait. Consul 1.8: 30 s to enter the log. */
 export const waitMax: Millis = 30_000;
+/** How long a former leader waits to learn whether its successor has committed its entries. */
+const outcomeWaitMax: Millis = 5000;
 
 interface Behind {
   readonly index: LogIndex;
@@ -43,6 +45,8 @@ export class PendingRequests {
   #idLast = 0;
   /** In the log, and waiting to be applied. */
   readonly #proposed = new WaiterQueue<AppliedProposal>();
+  /** When the proposals of a term that has ended fail, if their outcome is still unknown. */
+  #outcomeDeadline: Millis = Number.POSITIVE_INFINITY;
   /** Reads that may be answered once `index` is applied. */
   readonly #ready = new WaiterQueue<LogIndex>();
   #submittedReaders = 0;
@@ -86,7 +90,7 @@ export class PendingRequests {
   /** When the first request will have waited too long; Infinity when there is none. */
   get deadline(): Millis {
     const proposed = this.#proposed.first?.deadline ?? Number.POSITIVE_INFINITY;
-    return Math.min(proposed, this.#ready.first?.deadline ?? Number.POSITIVE_INFINITY);
+    return Math.min(proposed, this.#outcomeDeadline, this.#ready.first?.deadline ?? Number.POSITIVE_INFINITY);
   }
 
   propose(proposal: Proposal): Promise<AppliedProposal> {
@@ -171,10 +175,20 @@ export class PendingRequests {
   }
 
   /**
+   * Called when another server has begun a later term. The proposals in the log go on waiting for a
+   * while, because the new leader's log soon tells the outcome of each. So an election costs the
+   * clients of a leader that is alive no errors.
+   */
+  awaitOutcomes(): void {
+    if (this.#proposed.length > 0) this.#outcomeDeadline = this.#clock.monotonic() + outcomeWaitMax;
+  }
+
+  /**
    * Rejects the proposals that are in the log. This server can no longer tell whether they will be
    * committed.
    */
   leadershipLost(reason?: string): void {
+    this.#outcomeDeadline = Number.POSITIVE_INFINITY;
     this.#proposed.rejectAll(
       "leadership-lost",
       reason === undefined ? leadershipLostMessage : `${leadershipLostMessage}: ${reason}`,
@@ -203,6 +217,7 @@ export class PendingRequests {
 
   /** Rejects requests that have waited too long. */
   expire(now: Millis): void {
+    if (now >= this.#outcomeDeadline) this.leadershipLost();
     this.#proposed.rejectExpired(now, "timed out waiting for the entry to be committed");
     this.#ready.rejectExpired(now, "timed out waiting for the state machine");
   }
@@ -229,12 +244,20 @@ export class PendingRequests {
   }
 
   #resolve(entry: LogEntry, result: unknown, now: Millis): void {
-    for (let first = this.#proposed.first; first !== undefined && first.index <= entry.index; first = this.#proposed.first) {
+    for (let first = this.#proposed.first; first !== undefined; first = this.#proposed.first) {
+      if (first.index > entry.index && first.term >= entry.term) return;
       this.#proposed.shift();
-      if (first.index === entry.index && first.term === entry.term) {
+
+      if (first.index < entry.index) {
+        // A leader's snapshot has replaced that part of the log.
+        first.reject(new AgentError("leadership-lost", { message: leadershipLostMessage }));
+      } else if (first.term !== entry.term) {
+        // Another entry has its index, or a later term has begun before it. It will never be applied.
+        first.reject(proposalDroppedError("not-leader"));
+      } else {
         this.#onResult(now - (first.deadline - waitMax));
         first.resolve({ index: entry.index, result });
-      } else first.reject(new AgentError("leadership-lost", { message: leadershipLostMessage }));
+      }
     }
   }
 

@@ -10,9 +10,19 @@ import { type Random, randomBetween } from "../ports/random.ts";
 import type { HardState } from "../ports/storage.ts";
 import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import type { RaftLog } from "./log.ts";
 import type { Membership } from "./membership.ts";
-import type { RaftEvent, RaftLimits, RaftMessage, RaftTiming, Role, StepDownReason, WriteTicket } from "./messages.ts";
+import {
+  entryNoop,
+  type RaftEvent,
+  type RaftLimits,
+  type RaftMessage,
+  type RaftTiming,
+  type Role,
+  type StepDownReason,
+  type WriteTicket,
+} from "./messages.ts";
 import { Progress } from "./progress.ts";
 
 /**
@@ -22,6 +32,11 @@ import { Progress } from "./progress.ts";
 const heldMax = 256;
 /** A write is slow after this share of an election timeout, by default half a second. */
 const slowDiskShare = 1 / 10;
+/**
+ * A follower waits for an announced timeout, and at random for up to this share of it more. The
+ * range can be narrow, because pre-votes break ties (election.ts).
+ */
+const announcedSpread = 1 / 4;
 
 /** The write that the disk lane has taken and `written` has not confirmed yet. */
 export interface WriteInFlight {
@@ -40,6 +55,16 @@ export interface WriteInFlight {
   readonly after: LogIndex;
   readonly truncateFrom: LogIndex | undefined;
   readonly compactTo: LogIndex | undefined;
+}
+
+/** A transfer of the leadership that is under way. See transfer.ts. */
+export interface Transfer {
+  /** The successor. Undefined if any voter will do. */
+  readonly to: NodeId | undefined;
+  readonly deadline: Millis;
+  /** What this server reports when the successor's term makes it step down. */
+  readonly reason: StepDownReason;
+  hasSentTimeoutNow: boolean;
 }
 
 /** State that only a leader has. Discarded when it steps down. */
@@ -71,6 +96,8 @@ export class Leadership {
   readonly roundLeads: Millis[] = [];
   /** The newest round that a majority has answered. */
   roundAcknowledged = 0;
+  /** When a majority last answered a round, or when its members last changed. */
+  roundAcknowledgedAt: Millis;
   /** End of the lease. Before this time, reads may be answered at once. */
   leaseUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
@@ -80,7 +107,7 @@ export class Leadership {
   leaseLead: Millis = Number.NEGATIVE_INFINITY;
   /** Reads that wait until a majority has answered `round`. Rounds rise along this list. */
   readonly reads: { readonly id: number; readonly round: number; readonly index: LogIndex }[] = [];
-  transfer: { readonly to: NodeId; readonly deadline: Millis } | undefined;
+  transfer: Transfer | undefined;
   /**
    * True once this leader has told another server to campaign in this term. There is no lease from
    * then on.
@@ -88,13 +115,17 @@ export class Leadership {
   handedOver = false;
   /** Bytes of the entries that this leader appended and that are not committed yet. */
   uncommittedBytes = 0;
-  /** When the commit index last passed the end of this leader's own durable log. */
-  overtakenAt: Millis = Number.NEGATIVE_INFINITY;
+  /**
+   * When the commit index last passed the end of this leader's own durable log. Undefined if
+   * nothing was committed since the last attempt to hand over for that reason.
+   */
+  overtakenAt: Millis | undefined;
 
   constructor(firstIndex: LogIndex, now: Millis) {
     this.firstIndex = firstIndex;
     this.nextHeartbeat = now;
     this.electedAt = now;
+    this.roundAcknowledgedAt = now;
   }
 }
 
@@ -134,11 +165,22 @@ export class RaftState {
 
   /** When to forget the leader, and to campaign if this server may. Infinity for a leader. */
   electionDeadline: Millis = Number.POSITIVE_INFINITY;
-  /** When this server last heard from a leader. −Infinity when that leader is known to be gone. */
+  /** Undefined if the heartbeat timeout is fixed. */
+  readonly adaptiveTimeout: AdaptiveTimeout | undefined;
+  /** Follower: the timeout in its leader's last heartbeat, within this server's own bounds. */
+  announcedTimeout: Millis | undefined = undefined;
+  /** When this server last heard from a leader, or else when it started. */
   leaderContact: Millis;
+  /** Until then this server helps no other to be elected, for the sake of its last leader. */
+  refusesVotesUntil: Millis = Number.NEGATIVE_INFINITY;
   /**
-   * Like `leaderContact`, but kept when the leader is gone, because it tells clients how old this
-   * server's state may be. −Infinity when there never was a leader.
+   * The server that this one followed last, until it is heard from again after an election, or is
+   * known to have exited.
+   */
+  lastLeader: NodeId | undefined = undefined;
+  /**
+   * When this server last led or heard from a leader. It tells clients how old this server's state
+   * may be. −Infinity when there never was a leader.
    */
   lastLed: Millis;
   /**
@@ -146,7 +188,10 @@ export class RaftState {
    * added once it is durable.
    */
   readonly votes = new Set<NodeId>();
-  /** Whether a pre-candidate asks for the first time since it was a follower. */
+  /**
+   * Whether a pre-candidate asks for the first time since it was a follower, or so early that
+   * servers with a fixed timeout may still refuse.
+   */
   isFirstRound = false;
 
   /** Follower: up to here, the log equals that of this term's leader. */
@@ -202,6 +247,8 @@ export class RaftState {
     this.id = options.id;
     this.random = options.random;
     this.timing = options.timing;
+    const { heartbeatMin: min, heartbeat: max } = options.timing;
+    this.adaptiveTimeout = min === undefined ? undefined : new AdaptiveTimeout({ min, max });
     this.limits = options.limits;
     this.log = options.log;
     this.membership = options.membership;
@@ -281,7 +328,7 @@ export class RaftState {
   }
 
   /** Becomes a follower in `term`: of `leader`, or of nobody yet. */
-  becomeFollower(term: Term, leader: NodeId | undefined, reason: StepDownReason = "higher-term"): void {
+  becomeFollower(term: Term, leader: NodeId | undefined, reason?: StepDownReason): void {
     assert(term >= this.term, "a term never decreases");
     // Reset both also when the same leader comes back: meanwhile it may have lost entries that it
     // had sent but not stored.
@@ -290,17 +337,18 @@ export class RaftState {
       this.isAcknowledgementPending = false;
     }
     if (term > this.term) this.changeHardState(term, undefined);
+    const stepDown = this.role === "leader" ? (reason ?? this.leadership?.transfer?.reason ?? "higher-term") : undefined;
     this.#dropLeadership();
-    this.#become("follower", leader, this.role === "leader" ? reason : undefined);
-    this.drawElectionDeadline(this.timing.heartbeat);
+    this.#become("follower", leader, stepDown);
+    this.drawElectionDeadline();
   }
 
   becomePreCandidate(): void {
-    this.isFirstRound = this.role === "follower";
+    this.isFirstRound = this.role === "follower" || this.now < this.lastLed + this.timing.heartbeat;
     this.#dropLeadership();
     this.#become("preCandidate", undefined);
     this.votes.clear();
-    this.drawElectionDeadline(this.timing.election);
+    this.drawElectionDeadline();
   }
 
   becomeCandidate(): void {
@@ -308,7 +356,7 @@ export class RaftState {
     this.changeHardState(this.term + 1, this.id);
     this.#become("candidate", undefined);
     this.votes.clear();
-    this.drawElectionDeadline(this.timing.election);
+    this.drawElectionDeadline();
     // A sole voter only waits for its own vote to reach the disk, so it needs no timeout.
     if (this.isSoleVoter) this.electionDeadline = Number.POSITIVE_INFINITY;
   }
@@ -338,15 +386,42 @@ export class RaftState {
   }
 
   /**
-   * Sets when this server campaigns next: after `timeout` to twice `timeout`, chosen at random. A
-   * learner only forgets its leader then, and a sole voter need not wait for anybody. But a server
-   * that is only about to become the sole voter may have answered a leader's heartbeat: that leader
-   * has a lease, and may answer reads until it learns of its own removal.
+   * Sets when this server campaigns next. A learner only forgets its leader then, and a sole voter
+   * need not wait for anybody. But a server that is only about to become the sole voter may have
+   * answered a leader's heartbeat: that leader has a lease, and may answer reads until it learns of
+   * its own removal.
    */
-  drawElectionDeadline(timeout: Millis): void {
-    if (!this.mayCampaign) this.electionDeadline = this.leader === undefined ? Number.POSITIVE_INFINITY : this.now + 2 * timeout;
-    else if (this.isSoleVoter && !this.membership.othersVoteSince(this.log.committed, this.id)) this.electionDeadline = this.now;
-    else this.electionDeadline = this.now + randomBetween(this.random, timeout, 2 * timeout);
+  drawElectionDeadline(): void {
+    const { now, timing } = this;
+    if (!this.mayCampaign)
+      this.electionDeadline = this.leader === undefined ? Number.POSITIVE_INFINITY : now + 2 * timing.heartbeat;
+    else if (this.isSoleVoter && !this.membership.othersVoteSince(this.log.committed, this.id)) this.electionDeadline = now;
+    else this.electionDeadline = now + this.#drawElectionTimeout();
+  }
+
+  #drawElectionTimeout(): Millis {
+    const { announcedTimeout, random } = this;
+    if (announcedTimeout !== undefined) return randomBetween(random, announcedTimeout, (1 + announcedSpread) * announcedTimeout);
+    const timeout = this.role === "follower" ? this.timing.heartbeat : this.#campaignTimeout();
+    return randomBetween(random, timeout, 2 * timeout);
+  }
+
+  /**
+   * How long a round of an election may take. With an adaptive timeout, that is as long as there
+   * has been no leader. So a split vote is repeated soon, and slow servers still get enough time
+   * after a few rounds. The time for storing the candidate's own vote does not count.
+   */
+  #campaignTimeout(): Millis {
+    const { adaptiveTimeout, timing } = this;
+    const isStoringVote = this.hardStateDurable < this.hardStateVersion;
+    if (adaptiveTimeout === undefined || isStoringVote) return timing.election;
+    const withoutLeader = this.now - this.lastLed;
+    return Math.min(timing.election, Math.max(adaptiveTimeout.min, withoutLeader));
+  }
+
+  /** Appends an empty entry as the leader. */
+  appendNoop(): void {
+    this.log.append({ index: this.log.last + 1, term: this.term, type: entryNoop, data: new Uint8Array(0) });
   }
 
   /**
@@ -368,13 +443,14 @@ export class RaftState {
   }
 
   /**
-   * When this leader steps down because its disk seems to hang. Only while a majority has stored
-   * entries that its own disk has not. Otherwise, as when all disks hang, nobody could lead
-   * instead, and reads and the renewals of sessions would end, too.
+   * When this leader tries to hand over because its disk seems to hang. Only while a majority has
+   * stored entries that its own disk has not. Otherwise, as when all disks hang, nobody could lead
+   * instead.
    */
   get diskDeadline(): Millis {
     const { inFlight, leadership, log } = this;
-    if (inFlight === undefined || leadership === undefined || log.committed <= log.durable) return Number.POSITIVE_INFINITY;
+    if (inFlight === undefined || leadership?.overtakenAt === undefined) return Number.POSITIVE_INFINITY;
+    if (leadership.transfer !== undefined || log.committed <= log.durable) return Number.POSITIVE_INFINITY;
     return Math.max(inFlight.progressAt, leadership.overtakenAt) + this.timing.election;
   }
 
@@ -389,6 +465,7 @@ export class RaftState {
   #become(role: Role, leader: NodeId | undefined, stepDown?: StepDownReason): void {
     this.role = role;
     this.leader = leader;
+    this.announcedTimeout = undefined;
     const tally = role === "leader" ? this.votes.size : 0;
     this.events.push({ kind: "role", role, term: this.term, leader, tally, ...(stepDown && { stepDown }) });
   }

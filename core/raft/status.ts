@@ -19,6 +19,8 @@ export interface RaftStatus {
   readonly configurationIndex: LogIndex;
   /** Milliseconds; 0 on the leader, Infinity when this server has never heard from a leader. */
   readonly lastContact: Millis;
+  /** How long the followers now wait for a silent leader, at least. */
+  readonly heartbeatTimeout: Millis;
 }
 
 export function statusOf(machine: RaftMachine, now: Millis): RaftStatus {
@@ -37,6 +39,7 @@ export function statusOf(machine: RaftMachine, now: Millis): RaftStatus {
     configuration: machine.configuration,
     configurationIndex: machine.configurationIndex,
     lastContact: machine.lastContact(now),
+    heartbeatTimeout: machine.heartbeatTimeout(now),
   };
 }
 

@@ -2,31 +2,53 @@
  * Leadership transfer (dissertation section 3.10). The leader waits until its successor has the
  * whole log, then tells it to campaign at once. Meanwhile it refuses proposals. If nobody has taken
  * over after one election timeout, the leader goes on.
+ *
+ * A campaign ends the leader's term, whether it succeeds or not. So the leader first appends an
+ * empty entry. When the successor and a majority have stored that, their disks can store votes, too.
  */
 import type { LogIndex, NodeId } from "../types/ids.ts";
+import type { StepDownReason } from "./messages.ts";
 import type { RaftState } from "./state.ts";
 
 /**
- * Begins to hand leadership to `wanted` or, if undefined, to the voter that has most of the log.
+ * Begins to hand leadership to `to` or, if undefined, to the first voter that has the whole log.
+ * Does nothing if there is no such voter.
  */
-export function beginTransfer(raft: RaftState, wanted: NodeId | undefined): void {
+export function beginTransfer(raft: RaftState, to: NodeId | undefined, reason: StepDownReason): void {
   const { leadership } = raft;
-  if (leadership === undefined) return;
-  const to = wanted ?? longestLog(raft);
-  if (to === undefined || to === raft.id || !raft.membership.isVoter(to) || !leadership.progress.has(to)) return;
-  leadership.transfer = { to, deadline: raft.now + raft.timing.election };
-  sendTimeoutNowIfCaughtUp(raft);
+  if (leadership === undefined || possibleSuccessors(raft, to).length === 0) return;
+  leadership.transfer = { to, deadline: raft.now + raft.timing.election, reason, hasSentTimeoutNow: false };
+  raft.appendNoop();
 }
 
-/** Tells the successor to campaign as soon as it has the whole log. */
-export function sendTimeoutNowIfCaughtUp(raft: RaftState): void {
-  const { leadership } = raft;
+/**
+ * Called when the leader's disk has hung for an election timeout. If the other disks hang, too, the
+ * transfer fails, and the leader goes on with reads. It tries again after the next commit.
+ */
+export function onDiskDeadline(raft: RaftState): void {
+  if (raft.leadership === undefined) return;
+  raft.leadership.overtakenAt = undefined;
+  beginTransfer(raft, undefined, "disk-hangs");
+}
+
+/** Tells the successor to campaign as soon as it and a majority have stored the whole log. */
+export function sendTimeoutNowIfReady(raft: RaftState): void {
+  const { leadership, log } = raft;
   const transfer = leadership?.transfer;
   if (leadership === undefined || transfer === undefined) return;
-  if (leadership.progress.get(transfer.to)?.match !== raft.log.last) return;
+  if (transfer.hasSentTimeoutNow || log.committed < log.last) return;
+  const to = possibleSuccessors(raft, transfer.to).find((id) => leadership.progress.get(id)?.match === log.last);
+  if (to === undefined) return;
+
+  transfer.hasSentTimeoutNow = true;
   leadership.handedOver = true;
   leadership.leaseUntil = Number.NEGATIVE_INFINITY;
-  raft.send({ kind: "timeoutNow", from: raft.id, to: transfer.to, term: raft.term });
+  raft.send({ kind: "timeoutNow", from: raft.id, to, term: raft.term });
+}
+
+/** The other voters, or only `wanted` if it is one of them. */
+function possibleSuccessors(raft: RaftState, wanted: NodeId | undefined): readonly NodeId[] {
+  return raft.membership.voters.filter((id) => id !== raft.id && (wanted === undefined || id === wanted));
 }
 
 /**

@@ -57,7 +57,7 @@ function fieldsOf(message: RaftMessage): readonly unknown[] {
     case "appendReply":
       return [message.accepted, message.index, message.hintIndex, message.hintTerm, ...flag(message.cannotWrite)];
     case "heartbeat":
-      return [message.commit, message.round];
+      return message.timeout === undefined ? [message.commit, message.round] : [message.commit, message.round, message.timeout];
     case "heartbeatReply":
       return [message.round, ...flag(message.cannotWrite)];
     case "timeoutNow":
@@ -123,7 +123,15 @@ function decodeFields(kind: RaftMessage["kind"], fields: Fields): RaftMessage {
         ...(fields.addedFlag() && { cannotWrite: true }),
       };
     case "heartbeat":
-      return { kind, from, to, term, commit: fields.integer(), round: fields.integer() };
+      return {
+        kind,
+        from,
+        to,
+        term,
+        commit: fields.integer(),
+        round: fields.integer(),
+        ...(fields.hasMore && { timeout: fields.integer() }),
+      };
     case "heartbeatReply":
       return { kind, from, to, term, round: fields.integer(), ...(fields.addedFlag() && { cannotWrite: true }) };
     case "timeoutNow":

@@ -17,7 +17,7 @@ import type { ServerList } from "../../core/agent/client/server-list.ts";
 import type { RpcClient } from "../../core/rpc/client.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { CountedMetrics } from "../support/counted.ts";
-import { noServerMonitor } from "../support/current-server.ts";
+import { noServerMonitor, noSilenceDetector } from "../support/current-server.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { needsDig, RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
@@ -225,6 +225,7 @@ async function failedCall(metrics: CountedMetrics): Promise<void> {
     client,
     servers,
     monitor: noServerMonitor,
+    silence: noSilenceDetector,
     metrics,
     holdTimeout: () => 0,
   });

@@ -20,6 +20,7 @@ const expected: readonly string[] = [
   "Gauges consul.raft.applied_index",
   "Gauges consul.raft.cannot_write",
   "Gauges consul.raft.commitNumLogs",
+  "Gauges consul.raft.heartbeat_timeout",
   "Gauges consul.raft.last_index",
   "Gauges consul.raft.leader.dispatchNumLogs",
   "Gauges consul.rpc.queries_blocking",

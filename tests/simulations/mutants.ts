@@ -121,7 +121,7 @@ export const mutations: readonly Mutation[] = [
   one(
     "vote while a leader is heard",
     "core/raft/election.ts",
-    'return raft.role === "leader" || (raft.term > 0 && raft.now < raft.leaderContact + raft.timing.heartbeat);',
+    'return raft.role === "leader" || (raft.term > 0 && raft.now < raft.refusesVotesUntil);',
     'return raft.role === "leader";',
     { profile: "turbulent", rare: 200 },
   ),
@@ -194,8 +194,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "never step down on a stalled disk",
     "core/raft/raft.ts",
-    "if (raft.now >= raft.diskDeadline || hasLostQuorumContact(raft)) {",
-    "if (hasLostQuorumContact(raft)) {",
+    "if (raft.now >= raft.diskDeadline) onDiskDeadline(raft);",
+    "if (raft.now >= raft.diskDeadline) raft.leadership.overtakenAt = undefined;",
   ),
   one("ignore truncation on disk", "core/raft/disk.ts", "...(truncateFrom === undefined ? undefined : { truncateFrom }),", ""),
   one(
@@ -430,8 +430,8 @@ export const driverMutations: readonly Mutation[] = [
   one(
     "a server that cannot write applies nothing",
     "core/raft/raft.ts",
-    "let index = leadership === undefined ? log.committed : ",
-    "let index = ",
+    "const waitsForDisk = leadership !== undefined && !diskSlow;",
+    "const waitsForDisk = true;",
   ),
   one("a server that cannot write acknowledges", "core/raft/state.ts", "{ ...message, cannotWrite: true }", "message"),
   one(
@@ -504,17 +504,12 @@ export const agentMutations: readonly Mutation[] = [
 
 /** Errors that keep the lock of a machine that has died or rebooted (reboot-swarm.ts). */
 export const rebootMutations: readonly Mutation[] = [
+  one("an agent ignores the boot ID", "core/agent/local/reboot.ts", "isComparable && before !== bootId", "false"),
   one(
-    "an agent ignores the boot ID",
-    "core/agent/local/reboot.ts",
-    "(before !== bootId && before !== unknownBoot && bootId !== unknownBoot)",
-    "false",
-  ),
-  one(
-    "a new data directory is taken for an upgrade",
-    "core/agent/local/reboot.ts",
-    "? unknownBoot : noBoot",
-    "? unknownBoot : unknownBoot",
+    "a replaced agent's sessions stay",
+    "core/agent/leader/reconcile.ts",
+    "this.#endSessions(member.name, Number.POSITIVE_INFINITY,",
+    "this.#endSessions(member.name, 0,",
   ),
   one("a rebooted agent tries only once", "core/agent/local/reboot.ts", "again(retryDelayMax);", ""),
   one(

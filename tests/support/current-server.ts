@@ -9,3 +9,5 @@ export const noServerMonitor: ServerCallsOptions["monitor"] = {
   suspect() {},
   onOutage() {},
 };
+
+export const noSilenceDetector: ServerCallsOptions["silence"] = { onCall() {} };

@@ -10,6 +10,9 @@
  *   the server's `request_limits` refuse the call      nothing was done: again, with backoff
  *   anything else the server says                      its answer
  *
+ * A write that was sent to a silent server cannot be repeated, and hangs until gossip reports the
+ * failure. So a write pings its server first, unless that has responded a moment ago.
+ *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
@@ -24,16 +27,26 @@ import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, dialPrefix, messageOf, noKnownServersMessage, noLeader, rejected } from "../../types/errors.ts";
+import {
+  AgentError,
+  dialPrefix,
+  hasErrorCode,
+  messageOf,
+  noKnownServersMessage,
+  noLeader,
+  rejected,
+} from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { isCurrent, type MonitoredRead, type ServerMonitor } from "./server-monitor.ts";
+import type { SilenceDetector } from "./silence-detector.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;
   readonly servers: ServerList;
   readonly monitor: Pick<ServerMonitor, "add" | "suspect" | "onOutage">;
+  readonly silence: Pick<SilenceDetector, "onCall">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -53,6 +66,8 @@ export interface ServerCall {
   readonly args: Encodable;
   /** True if the call changes nothing, so that it may happen twice. */
   readonly isRead: boolean;
+  /** True if the server may hold the call until something changes. */
+  readonly isBlocking?: boolean;
   /** True for a read that only a current server of this agent's datacenter can answer. */
   readonly needsLeader?: boolean;
   /** True for such a read if it is consistent and does not block. An outage ends it early. */
@@ -69,6 +84,8 @@ const pauseShare = 1 / 16;
 const heldMin: Millis = 1000;
 /** The maximum number of attempts, however long the hold timeout is. */
 const attemptsMax = 100;
+/** A write needs no ping if its server has responded within this time. */
+const responseAgeMax: Millis = 250;
 
 export class ServerCalls {
   readonly #options: ServerCallsOptions;
@@ -96,8 +113,8 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
-    const { method, args, isRead, needsLeader = false, failsFast, timeout, cancel } = call;
-    const { client, servers, monitor, clock, random, logger, holdTimeout, rejectReason } = this.#options;
+    const { method, args, isRead, isBlocking = false, needsLeader = false, failsFast, timeout, cancel } = call;
+    const { client, servers, monitor, silence, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
     // minutes, and may do so again at the next server.
@@ -112,20 +129,24 @@ export class ServerCalls {
       if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
-      const read = isRead ? monitor.add(server, { needsLeader, failsFast, begun, cancel }) : undefined;
+      const needsPing = !isRead && rejectReason === undefined && !servers.hasRespondedSince(server, sentAt - responseAgeMax);
+      const pingFailure = needsPing ? await this.#ping(server, { begun, timeout, cancel }) : undefined;
+      const read = isRead ? monitor.add(server, { needsLeader, isBlocking, failsFast, begun, cancel }) : undefined;
       const readReply: ReadBody<Reply> = (reader, onStreaming) =>
         readBody(reader, () => {
           onStreaming?.();
           read?.onStreaming();
         });
       try {
+        if (pingFailure !== undefined) throw pingFailure.error;
+        if (!isBlocking) silence.onCall(server);
         const reply = await client.receive(server.address, method, args, readReply, { timeout, cancel: read?.cancel ?? cancel });
         read?.release();
         servers.markResponsive(server);
         return reply;
       } catch (error) {
         read?.release();
-        const failure = explainOutcome(read, server) ?? explain(error);
+        const failure = pingFailure ?? explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
@@ -165,7 +186,7 @@ export class ServerCalls {
     const { client, servers, monitor, clock } = this.#options;
     const server = servers.first();
     if (server === undefined) return undefined;
-    const read = monitor.add(server, { needsLeader: true, begun: clock.monotonic(), cancel });
+    const read = monitor.add(server, { needsLeader: true, isBlocking: true, begun: clock.monotonic(), cancel });
     const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
     const ended = client.receive(server.address, method, args, readAll, { cancel: read.cancel }).catch((error: unknown) => {
       throw explainOutcome(read, server)?.error ?? error;
@@ -182,6 +203,30 @@ export class ServerCalls {
   avoid(name: string): void {
     const server = this.#options.servers.first();
     if (server?.name === name) this.#options.servers.failed(server);
+  }
+
+  /** Resolves with undefined if the server answers the ping. */
+  async #ping(
+    server: KnownServer,
+    { begun, timeout, cancel }: Pick<ServerCall, "timeout" | "cancel"> & { readonly begun: Millis },
+  ): Promise<Failure | undefined> {
+    const { client, servers, monitor, silence } = this.#options;
+    const read = monitor.add(server, { needsLeader: false, isBlocking: false, begun, cancel });
+    silence.onCall(server);
+    try {
+      await client.call(server.address, "Status.Ping", {}, { timeout, cancel: read.cancel });
+      servers.markResponsive(server);
+      return undefined;
+    } catch (error) {
+      const failure = explainOutcome(read, server) ?? explain(error);
+      // The write has not been sent, so another server can get it.
+      if (failure.kind === "lost") return { kind: "undone", error: failure.error };
+      // A server that is behind refuses pings, but still passes writes on to its leader.
+      const isRefusal = read.outcome === undefined && hasErrorCode(error, "no-leader");
+      return isRefusal ? undefined : failure;
+    } finally {
+      read.release();
+    }
   }
 
   /**

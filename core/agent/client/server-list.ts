@@ -68,7 +68,8 @@ export class ServerList {
   #timer: Timer | undefined;
   /** The servers that gossip names, by their keys. */
   #named: ReadonlyMap<string, KnownServer> = new Map();
-  readonly #responsive = new WeakSet<KnownServer>();
+  /** When each server last responded, unless a call to it has failed since. */
+  readonly #respondedAt = new WeakMap<KnownServer, Millis>();
   readonly #verifying = new Set<KnownServer>();
   readonly #stopping = new CancelSource();
   #offline = false;
@@ -139,7 +140,7 @@ export class ServerList {
     const { logger, random } = this.#options;
     this.#named = new Map(servers.map((server) => [keyOf(server), server]));
     const known = new Set(this.#servers.map(keyOf));
-    const behind = this.#servers.findLastIndex((server) => this.#responsive.has(server)) + 1;
+    const behind = this.#servers.findLastIndex((server) => this.#respondedAt.has(server)) + 1;
     for (const server of servers) {
       if (known.has(keyOf(server)) || this.#servers.length >= serversMax) continue;
       this.revived();
@@ -157,8 +158,20 @@ export class ServerList {
 
   /** Called when a server has answered a call. */
   markResponsive(server: KnownServer): void {
-    this.#responsive.add(server);
-    if (this.#leader?.server === server) this.#leader.respondedAt = this.#options.clock.monotonic();
+    const now = this.#options.clock.monotonic();
+    this.#respondedAt.set(server, now);
+    if (this.#leader?.server === server) this.#leader.respondedAt = now;
+  }
+
+  hasRespondedSince(server: KnownServer, since: Millis): boolean {
+    return (this.#respondedAt.get(server) ?? Number.NEGATIVE_INFINITY) >= since;
+  }
+
+  /** Lets later calls go to `alternative`, if they would go to `server` now. */
+  replace(server: KnownServer, alternative: KnownServer): void {
+    const wasFirst = this.first() === server;
+    this.failed(server);
+    if (wasFirst) this.sortBy((other) => (other === alternative ? 0 : 1));
   }
 
   /** Removes a server that gossip no longer names, as soon as it fails to answer a ping. */
@@ -187,7 +200,7 @@ export class ServerList {
   /** Moves a server that has failed to the end of the list. */
   failed(server: KnownServer): void {
     const key = keyOf(server);
-    this.#responsive.delete(server);
+    this.#respondedAt.delete(server);
     if (this.#leader?.server === server) this.#leader = undefined;
     // Moves only the first server. The call may have failed at one that was moved already.
     if (this.#servers.length < 2 || keyOf(this.#servers[0] as KnownServer) !== key) return;
@@ -234,7 +247,7 @@ export class ServerList {
       shuffle(this.#options.random, servers).toSorted((left, right) => Number(isLast(left)) - Number(isLast(right)));
     const chosen = await this.#choose(inOrder([...this.#servers]));
     if (chosen !== undefined) {
-      this.#responsive.add(chosen);
+      this.markResponsive(chosen);
       this.#servers = [chosen, ...inOrder(this.#servers.filter((server) => server !== chosen))];
       this.#options.logger.log("debug", "Rebalanced servers, new active server", {
         number_of_servers: this.#servers.length,

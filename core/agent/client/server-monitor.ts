@@ -18,7 +18,7 @@ import type { KnownServer, ServerList } from "./server-list.ts";
 
 const checkInterval: Millis = 3000;
 /** Besides the servers of waiting reads, so many are asked. Gossip can invent thousands. */
-const candidatesMax = 7;
+export const candidatesMax = 7;
 
 export interface ServerMonitorOptions {
   readonly clock: Clock;
@@ -42,6 +42,8 @@ export interface MonitoredRead {
 
 interface ReadOptions {
   readonly needsLeader: boolean;
+  /** True if the server may hold the read until something changes. */
+  readonly isBlocking: boolean;
   /** True if the read waits only for {@link outageHoldTimeout} during an outage. */
   readonly failsFast?: boolean | undefined;
   /** The time of the first attempt. */
@@ -74,7 +76,7 @@ export class ServerMonitor {
     this.#options = options;
   }
 
-  add(server: KnownServer, { needsLeader, failsFast, begun, cancel: parent }: ReadOptions): MonitoredRead {
+  add(server: KnownServer, { needsLeader, isBlocking, failsFast, begun, cancel: parent }: ReadOptions): MonitoredRead {
     const { clock } = this.#options;
     const cancel = new CancelSource();
     const unlink = abortWith(parent, cancel);
@@ -90,10 +92,25 @@ export class ServerMonitor {
       onStreaming();
       unlink();
     };
-    const read: Read = { server, needsLeader, begun, cancel, outcome: undefined, onStreaming, release };
+    const read: Read = { server, needsLeader, isBlocking, begun, cancel, outcome: undefined, onStreaming, release };
     this.#reads.add(read);
     this.#activate();
     return read;
+  }
+
+  /**
+   * Called when a server has been silent for a moment, and another one is current. Blocking reads
+   * stay until a check has confirmed that, because it is costly to move the watches of all agents
+   * whenever a server pauses.
+   */
+  onSilent(server: KnownServer): void {
+    for (const read of [...this.#reads]) if (read.server === server && !read.isBlocking) end(read, "moved");
+
+    const isCheckScheduled = this.#timer !== undefined;
+    if (!isCheckScheduled || ![...this.#reads].some((read) => read.server === server && read.isBlocking)) return;
+    this.#probesAll = true;
+    this.#timer?.cancel();
+    this.#checkAfter(0);
   }
 
   /** Called when a stale answer was old. Such reads do not wait, but should move all the same. */
@@ -126,6 +143,7 @@ export class ServerMonitor {
 
   async #check(): Promise<void> {
     const { clock, servers, holdTimeout } = this.#options;
+    this.#timer = undefined;
     this.#isActive = this.#reads.size > 0 || this.#probesAll;
     if (!this.#isActive) return;
     const begun = clock.monotonic();

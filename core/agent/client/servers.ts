@@ -14,7 +14,8 @@ import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/
 import type { Millis } from "../../types/ids.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
-import { isCurrent, ServerMonitor } from "./server-monitor.ts";
+import { candidatesMax, isCurrent, ServerMonitor } from "./server-monitor.ts";
+import { SilenceDetector } from "./silence-detector.ts";
 import { ClientStore, type ClientStoreOptions } from "./store.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
@@ -46,6 +47,7 @@ export class ClientRpcStack {
   readonly #client: RpcClient;
   readonly #servers: ServerList;
   readonly #monitor: ServerMonitor;
+  readonly #silence: SilenceDetector;
   readonly #streams: Streams;
 
   constructor(options: ClientRpcStackOptions) {
@@ -83,10 +85,22 @@ export class ClientRpcStack {
     const holdTimeout = (): Millis => config().rpcHoldTimeout;
     this.#clock = pauseAwareClock(clock);
     this.#monitor = new ServerMonitor({ clock, servers, holdTimeout, ageOf: (server) => this.#ageOf(server) });
+    this.#silence = new SilenceDetector({
+      clock,
+      bytesReceivedFrom: ({ address }) => client.bytesReceivedFrom(address),
+      ping,
+      findAlternative: (server) => this.#findAlternative(server),
+      onSilent: (server, alternative) => {
+        logger.log("warn", "server does not respond, moving to another one", { server: server.name, next: alternative.name });
+        servers.replace(server, alternative);
+        this.#monitor.onSilent(server);
+      },
+    });
     this.calls = new ServerCalls({
       client,
       servers,
       monitor: this.#monitor,
+      silence: this.#silence,
       clock,
       random: random.fork("calls"),
       logger,
@@ -107,6 +121,13 @@ export class ClientRpcStack {
       hasAcls: options.hasAcls,
       probe: () => this.#probe(config()),
     });
+  }
+
+  /** Asks in the order of the list, which is random, so that the agents spread over the servers. */
+  async #findAlternative(silent: KnownServer): Promise<KnownServer | undefined> {
+    const others = this.#servers.all().filter((server) => server !== silent);
+    for (const server of others.slice(0, candidatesMax)) if (isCurrent(await this.#ageOf(server))) return server;
+    return undefined;
   }
 
   /** See {@link ServerMonitorOptions.ageOf}. */
@@ -193,6 +214,7 @@ export class ClientRpcStack {
   async stop(reason?: AgentError): Promise<void> {
     this.store.stop(reason);
     this.#monitor.stop();
+    this.#silence.stop();
     this.#servers.stop();
     await this.#client.close();
   }

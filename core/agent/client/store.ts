@@ -238,7 +238,9 @@ export class ClientStore implements StoreApi {
     const { calls } = this.#options;
     const needsLeader = this.#needsLeader(options);
     const failsFast = needsLeader && options.consistency === "consistent" && !blocking?.minIndex;
-    return calls.receive({ method: method.method, args, isRead: true, needsLeader, failsFast, timeout, cancel }, readBody).then(
+    const isBlocking = (blocking?.minIndex ?? 0) > 0;
+    const call = { method: method.method, args, isRead: true, isBlocking, needsLeader, failsFast, timeout, cancel };
+    return calls.receive(call, readBody).then(
       (reply) => {
         calls.onResponse(reply.meta);
         return reply;
@@ -285,6 +287,7 @@ export class ClientStore implements StoreApi {
         method,
         args,
         isRead,
+        isBlocking: (call.blocking?.minIndex ?? 0) > 0,
         needsLeader: this.#needsLeader(options),
         prefersLeader,
         timeout: blockingCallTimeout(call.blocking?.wait ?? 0),

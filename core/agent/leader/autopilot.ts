@@ -495,7 +495,7 @@ export function settingsOf({ catalog, currentConfig }: Pick<AutopilotOptions, "c
   return catalog.autopilot ?? currentConfig().autopilot;
 }
 
-/** The time between two heartbeats of the leader. */
+/** The time between two heartbeats of the leader, at most. */
 export function heartbeatInterval({ raftMultiplier, devMode }: Pick<AgentConfig, "raftMultiplier" | "devMode">): Millis {
   return raftTiming(raftMultiplier, devMode).heartbeat / 10;
 }

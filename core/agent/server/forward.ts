@@ -13,8 +13,9 @@
  *
  * If a leader hangs or is cut off, its answers never come, and all readers here would wait for
  * them. When it no longer leads, idempotent requests fail with `no-leader` at once, and go to its
- * successor. The outcome of a write stays unknown, because the old leader may still answer. When
- * another server has led for `rpc_hold_timeout`, the write fails, too.
+ * successor. So does a write, as soon as the successor's log shows that the old leader appended
+ * nothing after the write was sent. Otherwise its outcome is unknown, and the old leader may still
+ * answer. When another server has led for `rpc_hold_timeout`, such a write fails.
  */
 
 import type { AgentConfig } from "../../config/config.ts";
@@ -25,7 +26,7 @@ import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, leadershipLostMessage, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
+import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 export const heldMax = 10_000;
@@ -57,7 +58,7 @@ export interface ForwardedRequest<Value> {
 export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
-  readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure">;
+  readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure" | "isSuperseded">;
 }
 
 interface Held {
@@ -69,6 +70,7 @@ interface Held {
 interface Pending {
   readonly leader: NodeId;
   readonly repeatable: boolean;
+  readonly position: WritePosition | undefined;
   readonly fail: (error: unknown) => void;
   /** Runs while another server leads. */
   timer: Timer | undefined;
@@ -120,15 +122,23 @@ export class LeaderForwarder {
     }
   }
 
-  /** Asks with `send`, which must settle some day. `repeatable` means that it is idempotent. */
-  sendToLeader<Result>(leader: NodeId, repeatable: boolean, send: () => Promise<Result>): Promise<Result> {
+  /**
+   * Asks with `send`, which must settle some day. `repeatable` means that it is idempotent. A write
+   * with a `position` is known to enter the log only there.
+   */
+  sendToLeader<Result>(
+    leader: NodeId,
+    repeatable: boolean,
+    send: () => Promise<Result>,
+    position?: WritePosition,
+  ): Promise<Result> {
     if (this.#options.raft.leader() !== leader) return Promise.reject(noLeader());
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void => {
         this.#close(pending);
         reject(error);
       };
-      const pending: Pending = { leader, repeatable, fail, timer: undefined };
+      const pending: Pending = { leader, repeatable, position, fail, timer: undefined };
       this.#pending.add(pending);
       send().then((response) => {
         this.#close(pending);
@@ -151,6 +161,17 @@ export class LeaderForwarder {
     }
     if (leader === undefined && raft.writeFailure === undefined) return;
     for (const held of [...this.#held]) held.release();
+  }
+
+  /** True if a write with a position still waits for a leader that another one has replaced. */
+  get hasWritesAtFormerLeader(): boolean {
+    return [...this.#pending].some(({ position, timer }) => position !== undefined && timer !== undefined);
+  }
+
+  /** Sends the writes that will never be committed again. The commit index must be current. */
+  resendSupersededWrites(): void {
+    for (const { position, fail } of [...this.#pending])
+      if (position !== undefined && this.#options.raft.isSuperseded(position)) fail(noLeader());
   }
 
   /** Rejects all waiting requests with `closed`. */

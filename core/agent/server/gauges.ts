@@ -15,7 +15,7 @@ export interface GaugesOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
-  readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf" | "cannotWrite">;
+  readonly raft: Pick<RaftNode, "appliedIndex" | "lastIndex" | "isLeader" | "servers" | "progressOf" | "cannotWrite" | "status">;
   readonly sessions: Pick<SessionExpiry, "size">;
   readonly queryCache: Pick<QueryCache, "counts">;
   readonly config: Pick<AgentConfig, "datacenter">;
@@ -34,6 +34,7 @@ export function createServerGaugeEmitter(options: GaugesOptions): () => void {
   const appliedIndex = metrics.gauge("raft.applied_index");
   const lastIndex = metrics.gauge("raft.last_index");
   const cannotWrite = metrics.gauge("raft.cannot_write");
+  const heartbeatTimeout = metrics.gauge("raft.heartbeat_timeout");
   const timedSessions = metrics.gauge("session_ttl.active");
   const blocking = metrics.gauge("rpc.queries_blocking");
   const lastContact = metrics.sample("raft.leader.lastContact");
@@ -43,6 +44,7 @@ export function createServerGaugeEmitter(options: GaugesOptions): () => void {
     appliedIndex.set(raft.appliedIndex);
     lastIndex.set(raft.lastIndex);
     cannotWrite.set(raft.cannotWrite ? 1 : 0);
+    heartbeatTimeout.set(raft.status()?.heartbeatTimeout ?? 0);
     timedSessions.set(sessions.size);
     blocking.set(queryCache.counts.waiters);
     if (!raft.isLeader()) return;

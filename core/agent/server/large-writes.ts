@@ -13,7 +13,7 @@ import { entryPiece } from "../../raft/messages.ts";
 import { Assembler, commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../raft/pieces.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
-import type { Millis, NodeId } from "../../types/ids.ts";
+import type { Millis, NodeId, Term } from "../../types/ids.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 
 type WritePiece = Extract<ServerRequest, { readonly kind: "writePiece" }>;
@@ -37,9 +37,13 @@ export class WriteSender {
     this.#requests = requests;
   }
 
-  /** Sends a command of any size. Resolves with the same answer as the request `write`. */
-  async send(leader: NodeId, command: Bytes, timeout: Millis): Promise<unknown> {
-    if (command.length <= unsplitBytesMax) return this.#requests.send(leader, { kind: "write", command }, timeout);
+  /**
+   * Sends a command of any size. Resolves with the same answer as the request `write`. Only a
+   * command that needs no pieces carries `term`.
+   */
+  async send(leader: NodeId, command: Bytes, timeout: Millis, term?: Term): Promise<unknown> {
+    if (command.length <= unsplitBytesMax)
+      return this.#requests.send(leader, { kind: "write", command, ...(term !== undefined && { term }) }, timeout);
     if (command.length > commandBytesMax)
       throw new AgentError("too-large", {
         message: `A command of ${command.length} bytes exceeds the limit of ${commandBytesMax}`,

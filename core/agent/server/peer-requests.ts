@@ -21,11 +21,14 @@ import { serversMax } from "../../raft/membership.ts";
 import { pieceBytesMax } from "../../raft/pieces.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { rejected } from "../../types/errors.ts";
-import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId } from "../../types/ids.ts";
+import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId, type Term } from "../../types/ids.ts";
 
 export type ServerRequest =
-  /** Writes an encoded command of the catalog. The answer is its {@link WireResult}. */
-  | { readonly kind: "write"; readonly command: Bytes }
+  /**
+   * Writes an encoded command of the catalog. The answer is its {@link WireResult}. With `term`,
+   * a leader of any other term refuses it.
+   */
+  | { readonly kind: "write"; readonly command: Bytes; readonly term?: Term }
   /**
    * Sends one piece of a long command (large-writes.ts). The pieces come in order, and `id` is the
    * same for all pieces of a command. The last one is answered like `write`.
@@ -75,8 +78,12 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
   const fields = value as Readonly<Record<string, unknown>>;
   const { kind, command, consistent, id, number, piece, message } = fields;
   switch (kind) {
-    case "write":
-      return command instanceof Uint8Array ? { kind, command } : undefined;
+    case "write": {
+      if (!(command instanceof Uint8Array)) return undefined;
+      if (fields["term"] === undefined) return { kind, command };
+      const term = asNonNegativeInteger(fields["term"]);
+      return term === undefined ? undefined : { kind, command, term };
+    }
     case "writePiece": {
       const [numbered, ordered] = [asNonNegativeInteger(id), asNonNegativeInteger(number)];
       if (numbered === undefined || ordered === undefined || !(piece instanceof Uint8Array) || piece.length > pieceBytesMax)

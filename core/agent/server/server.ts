@@ -342,8 +342,16 @@ class Server implements Role {
     // Others compare it with the address in gossip, which is in its canonical form.
     const address = formatAddress({ host: formatIp(parseSocketIp(host) ?? emptyBytes) ?? host, port });
     const { started: isLoaded, lastIndex, keptIndex } = raft;
-    const report = { name, address, isLoaded, lastIndex: isLoaded ? lastIndex : 0, keptIndex, isLeaving: this.#isLeaving };
-    return this.#options.config.readReplica ? { ...report, isReadReplica: true } : report;
+    return {
+      name,
+      address,
+      isLoaded,
+      lastIndex: isLoaded ? lastIndex : 0,
+      keptIndex,
+      isLeaving: this.#isLeaving,
+      checksWriteTerm: true,
+      ...(this.#options.config.readReplica && { isReadReplica: true }),
+    };
   }
 
   #onMember(member: Member, reaped: boolean): void {

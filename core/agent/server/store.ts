@@ -49,7 +49,7 @@ import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { fromWireResult, type PeerRequests, type ServerRequest, toWireResult } from "./peer-requests.ts";
 import { encodeCommand } from "./raft/fsm.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
+import { type RaftNode, restoreKinds } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
@@ -86,8 +86,6 @@ export interface ServerStoreOptions {
   /** Counts what followers forward. All other requests were counted before they got here. */
   readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }
-
-const restoreKinds: ReadonlySet<Command["kind"]> = new Set(["restoreBegin", "restoreChunk", "restoreEnd", "restoreDiscard"]);
 
 type ServedRequest = Extract<ServerRequest, { readonly kind: "write" | "writePiece" | "readIndex" | "renewSession" }>;
 
@@ -260,13 +258,18 @@ export class ServerStore implements StoreApi {
     }
     const { here, value } = await this.#forwarder.forward<CommandResult>({
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
-      there: (leader) =>
-        this.#forwarder.sendToLeader(leader, false, () => this.#sender.send(leader, data, writeTimeout).then(fromWireResult)),
+      there: (leader) => this.#writeAt(leader, data),
       repeatable: false,
       ends: { cancel: options.cancel, at: "soon" },
     });
     if (here || value.kind !== "rejected") return value;
     return { ...value, message: forwardedErrorPrefix + value.message };
+  }
+
+  #writeAt(leader: NodeId, data: Bytes): Promise<CommandResult> {
+    const position = this.#options.raft.positionOfWrite(leader, data);
+    const send = () => this.#sender.send(leader, data, writeTimeout, position?.term).then(fromWireResult);
+    return this.#forwarder.sendToLeader(leader, false, send, position);
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
@@ -293,6 +296,8 @@ export class ServerStore implements StoreApi {
       case "writePiece":
         return toWireResult(await this.#receiver.take(from, request));
       case "write":
+        // Its sender may have given up on the earlier term, and have sent it to another leader.
+        if (request.term !== undefined && request.term !== this.#options.raft.term) throw noLeader();
         return toWireResult(await this.#proposeStamped(request.command, from));
       case "readIndex":
         return this.#readBarrier.readIndex(request.consistent);
@@ -308,6 +313,13 @@ export class ServerStore implements StoreApi {
   onLeader(): void {
     this.#forwarder.onLeader();
     this.#readBarrier.onLeader();
+    if (this.#forwarder.hasWritesAtFormerLeader) void this.#resendSupersededWrites();
+  }
+
+  async #resendSupersededWrites(): Promise<void> {
+    // After an error, the next change of the leader tries again, or the writes time out.
+    await this.#readBarrier.reach("default").catch(() => undefined);
+    this.#forwarder.resendSupersededWrites();
   }
 
   stop(): void {

@@ -241,7 +241,7 @@ const rows = [
   ["node_meta", "map", {}, "yes", "built", "node-meta"],
   ["node_name", "string", "", "no", "built", "node"],
   ["performance.leave_drain_time", "duration", "5s", "no", "built"],
-  ["performance.raft_multiplier", "int", 5, "no", "built"],
+  ["performance.raft_multiplier", "int", none, "no", "built"],
   ["performance.rpc_hold_timeout", "duration", "7s", "no", "built"],
   ["pid_file", "string", "", "no", "built", "pid-file"],
   ["ports.dns", "int", 8600, "no", "built", "dns-port"],

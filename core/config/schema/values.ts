@@ -41,6 +41,9 @@ export class Values {
     }
   }
 
+  has(key: string): boolean {
+    return this.#settings.has(key);
+  }
   text(key: string): string {
     return (this.#settings.get(key) ?? "") as string;
   }

@@ -9,6 +9,7 @@ import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts"
 import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
+import { raftTiming } from "../../../core/raft/messages.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 
@@ -211,6 +212,7 @@ function interfaces(config: AgentConfig): JsonObject {
 }
 
 function behaviour(config: AgentConfig): JsonObject {
+  const timing = raftTiming(config.raftMultiplier, false);
   return {
     CheckOutputMaxSize: config.checkOutputMaxSize,
     CheckUpdateInterval: duration(config.checkUpdateInterval),
@@ -246,9 +248,9 @@ function behaviour(config: AgentConfig): JsonObject {
     RaftSnapshotInterval: duration(config.raftSnapshotInterval),
     RaftSnapshotThreshold: config.raftSnapshotThreshold,
     RaftTrailingLogs: config.raftTrailingLogs,
-    ConsulRaftElectionTimeout: duration(1000 * config.raftMultiplier),
-    ConsulRaftHeartbeatTimeout: duration(1000 * config.raftMultiplier),
-    ConsulRaftLeaderLeaseTimeout: duration(500 * config.raftMultiplier),
+    ConsulRaftElectionTimeout: duration(timing.election),
+    ConsulRaftHeartbeatTimeout: duration(timing.heartbeat),
+    ConsulRaftLeaderLeaseTimeout: duration(timing.lease),
     Services: config.services.map((service): Json => ({ ID: service.id, Name: service.name })),
     SessionTTLMin: duration(config.sessionTtlMin),
     Telemetry: telemetry(config.telemetry),

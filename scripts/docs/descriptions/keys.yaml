@@ -42,8 +42,9 @@ Servers:
     snapshot.
   snapshot_copy: Makes this agent a read-only server without gossip, which answers from the snapshot
     that `consul snapshot restore` gives it.
-  performance.raft_multiplier: Scales Raft's timeouts, from 1 to 10. The heartbeat and election
-    timeouts are this many seconds, and the leader's lease is half as long.
+  performance.raft_multiplier: Fixes Raft's timeouts, from 1 to 10. The heartbeat and election
+    timeouts are this many seconds, and the leader's lease is half as long. By default they are those
+    of 5, but [the heartbeat timeout adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.

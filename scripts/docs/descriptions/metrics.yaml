@@ -118,6 +118,8 @@ Raft:
   raft.last_index: The index of the last entry in this server's log.
   raft.applied_index: The index of the last entry that this server has applied.
   raft.cannot_write: 1 while this server cannot write its log or a snapshot that it needs, or a write hangs, and 0 otherwise.
+  raft.heartbeat_timeout: How long the followers now wait for a silent leader, in milliseconds. Without
+    `raft_multiplier`, it is 800 in a quiet cluster, and grows to at most 5000 after the leader has paused.
   raft.barrier: The attempts of a new leader to commit its first entry.
   raft.verify_leader: Requests to confirm that the leader still leads.
   raft.leader.lastContact: The time since the leader last heard from a voter, measured for each of them

@@ -63,7 +63,7 @@ describe("defaults", () => {
       serfWanBind: "0.0.0.0",
       taggedAddresses: { lan: "192.0.2.2", lan_ipv4: "192.0.2.2", wan: "192.0.2.2", wan_ipv4: "192.0.2.2" },
       ui: false,
-      raftMultiplier: 5,
+      raftMultiplier: undefined,
       gossipLan: {
         gossipNodes: 3,
         gossipInterval: 200,

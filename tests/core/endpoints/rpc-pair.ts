@@ -21,7 +21,7 @@ import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../../core/rpc/server.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { noServerMonitor } from "../../support/current-server.ts";
+import { noServerMonitor, noSilenceDetector } from "../../support/current-server.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
@@ -185,6 +185,7 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
     client,
     servers,
     monitor: noServerMonitor,
+    silence: noSilenceDetector,
     clock,
     random,
     logger,

@@ -296,6 +296,50 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
+  /** Proposes a command at a leader that pauses at once, until another server leads. */
+  async function proposeAndPause(group: Group): Promise<{ readonly outcome: Promise<unknown>; readonly process: Halting }> {
+    const { leader } = group;
+    const { process } = group.members.get(leader.state().id) as Member;
+    const outcome = leader.propose(utf8("x")).then(
+      () => "applied",
+      (error: { readonly code: string }) => error.code,
+    );
+    await settle();
+    process.halt();
+    await group.pass(3000);
+    return { outcome, process };
+  }
+
+  it("a proposal of a replaced Raft leader succeeds if the new leader has committed it", async () => {
+    const group = await began();
+    const { outcome, process } = await proposeAndPause(group);
+    process.resume();
+    await group.pass(500);
+    assert.equal(await outcome, "applied");
+    await group.stopAll();
+  });
+
+  it("a proposal of a replaced Raft leader fails with no-leader if the new leader's log lacks it", async () => {
+    const group = await began();
+    group.lost.set("append", 2);
+    const { outcome, process } = await proposeAndPause(group);
+    process.resume();
+    await group.pass(500);
+    assert.equal(await outcome, "no-leader");
+    for (const { contents } of group.members.values()) assert.deepEqual(contents, []);
+    await group.stopAll();
+  });
+
+  it("a proposal of a replaced Raft leader fails with leadership-lost after 5 s without the new leader's log", async () => {
+    const group = await began();
+    group.lost.set("append", Number.POSITIVE_INFINITY);
+    const { outcome, process } = await proposeAndPause(group);
+    process.resume();
+    await group.pass(5100);
+    assert.equal(await outcome, "leadership-lost");
+    await group.stopAll();
+  });
+
   it("a newly elected Raft leader survives repeated pauses shorter than the election timeout", async () => {
     const group = await began();
     const { leader } = group;

@@ -4,6 +4,8 @@
  * and election timeouts are 100 ms, the lease is 50 ms, and nothing is random.
  *
  *   servers a b c [learners=d,e]   a fresh group; a line `limits key=value` before it sets limits
+ *   adaptive [except=a,b]          later groups have ten times these timeouts, and an adaptive one from 160 ms
+ *   timeout a | expect-pauses a    prints a's heartbeat timeout; tells a that it may pause
  *   servers - a                    a server without a configuration
  *   expire a                       time advances to a's next deadline, and only a notices
  *   pass 20                        time advances; all servers do what is due
@@ -36,6 +38,7 @@ import {
   type RaftInput,
   type RaftMessage,
   type RaftServer,
+  type RaftTiming,
   type SnapshotPoint,
 } from "../../../core/raft/messages.ts";
 import { Assembler, splitIntoPieces } from "../../../core/raft/pieces.ts";
@@ -48,6 +51,7 @@ import { constantRandom } from "../../support/virtual-clock.ts";
 
 const pieceHeadBytes = 8;
 const timing = { heartbeat: 100, election: 100, lease: 50 };
+const longTiming = { heartbeat: 1000, election: 1000, lease: 500, readLease: 20 };
 
 interface Server {
   readonly id: string;
@@ -70,6 +74,8 @@ export class RaftScript {
   readonly #servers = new Map<string, Server>();
   readonly #copies = new Map<string, Pick<Server, "hardState" | "entries" | "snapshot">>();
   #limits: Record<string, number> = {};
+  /** The servers with a fixed timeout, after `adaptive`. Before that, all have one. */
+  #fixed: ReadonlySet<string> | undefined;
   #now = 0;
   #network: RaftMessage[] = [];
   #out: string[] = [];
@@ -81,11 +87,25 @@ export class RaftScript {
     return this.#out;
   }
 
+  #timingOf({ id }: Server): RaftTiming {
+    if (this.#fixed === undefined) return timing;
+    return this.#fixed.has(id) ? longTiming : { ...longTiming, heartbeatMin: 160 };
+  }
+
   #command({ name, arguments: words, options }: Command): void {
     const [first = "", second] = words;
     switch (name) {
       case "limits":
         this.#limits = Object.fromEntries(Object.entries(options).map(([key, value]) => [key, Number(value)]));
+        return;
+      case "adaptive":
+        this.#fixed = new Set(options["except"]?.split(","));
+        return;
+      case "timeout":
+        this.#out.push(`${first} has the timeout ${this.#server(first).machine?.heartbeatTimeout(this.#now)}`);
+        return;
+      case "expect-pauses":
+        this.#feed(first, { kind: "expectPauses" });
         return;
       case "servers":
         this.#create(words, options["learners"]?.split(",") ?? []);
@@ -242,7 +262,7 @@ export class RaftScript {
     server.machine = new RaftMachine({
       id: server.id,
       random: constantRandom(),
-      timing,
+      timing: this.#timingOf(server),
       limits: this.#limits,
       restored: restoredOf(server),
       recovered: server.recovered,
@@ -463,7 +483,7 @@ function describe(message: RaftMessage): string {
         ? `${head} accepted ${message.index}${message.cannotWrite ? " cannotWrite" : ""}`
         : `${head} refused ${message.index} hint=${message.hintIndex}/${message.hintTerm}`;
     case "heartbeat":
-      return `${head} round=${message.round} commit=${message.commit}`;
+      return `${head} round=${message.round} commit=${message.commit}${message.timeout ? ` timeout=${message.timeout}` : ""}`;
     case "heartbeatReply":
       return `${head} round=${message.round}${message.cannotWrite ? " cannotWrite" : ""}`;
     default:

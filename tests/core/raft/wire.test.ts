@@ -63,7 +63,8 @@ describe("raft wire", () => {
   it("Raft decodeMessage rejects mistyped, out-of-range and missing fields, and ignores extra ones", () => {
     const good: unknown[] = [6, "a", "b", 3, 1, 1];
     assert.equal(decodeMessage(encode(good))?.kind, "heartbeat");
-    assert.equal(decodeMessage(encode([...good, "from a later version"]))?.kind, "heartbeat");
+    assert.equal(decodeMessage(encode([...good, 800, "from a later version"]))?.kind, "heartbeat");
+    assert.equal(decodeMessage(encode([...good, "800"])), undefined);
     for (const [at, value] of [
       [0, 11],
       [0, -1],

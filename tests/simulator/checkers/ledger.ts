@@ -16,7 +16,7 @@
  *   acknowledged means equal       …and is what the leader of that term has there
  *   only acknowledgements count    a leader counts no entry that a follower has only in memory
  *   commit never falls             in one life of a server
- *   a stalled leader steps down    the disk of a leader that is behind a majority finishes something in each election timeout
+ *   a stalled leader hands over    the disk of a leader that is behind a majority finishes something in each election timeout
  *   a server that cannot write goes on       a failed write ends no process; liveness shows that it writes again
  *   a server that cannot write only follows  it neither leads nor campaigns after a failed write
  *   stale reads go on              …and applies what it knows to be committed
@@ -289,7 +289,7 @@ export class Ledger {
     }
     check(
       machine.role !== "leader" || machine.isSoleVoter || diskMillis <= election,
-      "a stalled leader steps down",
+      "a stalled leader hands over",
       () => `${id} leads, and its disk has not answered for ${diskMillis} ms`,
     );
   }

@@ -117,6 +117,12 @@ export type FaultFamily = (typeof faultFamilies)[number];
 
 const calmTiming: RaftTiming = { heartbeat: 100, election: 100, lease: 50 };
 
+/** An adaptive timeout needs a read lease that is shorter than its minimum. */
+function timingOf({ longLease, adapts }: { readonly longLease: boolean; readonly adapts: boolean }): RaftTiming {
+  const timing = { ...calmTiming, lease: longLease ? 100 : 50 };
+  return adapts && !longLease ? { ...timing, heartbeatMin: 40, readLease: 30 } : timing;
+}
+
 /** No faults at all. */
 export const noFaults: Faults = {
   loss: 0,
@@ -210,7 +216,7 @@ export function drawFaults(random: Random, wanted?: Profile): Faults {
     transferEvery: maybe(turbulent ? 100 + randomBelow(random, 500) : 300 + randomBelow(random, 2000)),
     votersMin: 1 + randomBelow(random, 3),
     latenessMax: maybe(randomBelow(random, 8)),
-    timing: { ...calmTiming, lease: longLease ? 100 : 50 },
+    timing: timingOf({ longLease, adapts: either() }),
     limits: {
       appendEntriesMax: small || turbulent ? 1 + randomBelow(random, 2) : 64,
       appendBytesMax: either() ? 100 : 100_000,

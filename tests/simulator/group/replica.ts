@@ -117,6 +117,7 @@ export class Replica {
   /** When the disk was given a write, or last finished a part of it, by the own clock. */
   #writeSince: Millis | undefined;
   #behindSince: Millis | undefined;
+  #commitAtTransfer = 0;
   /** True if the store has refused the last write. */
   #hasFailed = false;
   /** The last term in which it applied an entry as the leader. */
@@ -201,11 +202,14 @@ export class Replica {
 
   /**
    * How long the disk has finished no part of a write while others have committed more than it
-   * holds, by its own clock. Call this after each event.
+   * holds, by its own clock. An attempt to hand over stops that time until the next commit. Call
+   * this after each event.
    */
   diskMillis(): Millis {
     const now = this.#options.clock.monotonic();
-    this.#behindSince = this.machine.commitIndex > this.machine.durableIndex ? (this.#behindSince ?? now) : undefined;
+    const { commitIndex, durableIndex, isTransferring } = this.machine;
+    if (isTransferring) this.#commitAtTransfer = commitIndex;
+    this.#behindSince = commitIndex > Math.max(durableIndex, this.#commitAtTransfer) ? (this.#behindSince ?? now) : undefined;
     return now - Math.max(this.#writeSince ?? now, this.#behindSince ?? now);
   }
 

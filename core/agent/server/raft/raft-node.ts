@@ -57,6 +57,13 @@ const diskStallGrace: Millis = 10_000;
 /** The time for an election itself, and for the new leader's first entry. */
 const electionGrace: Millis = 2000;
 
+export const restoreKinds: ReadonlySet<Command["kind"]> = new Set([
+  "restoreBegin",
+  "restoreChunk",
+  "restoreEnd",
+  "restoreDiscard",
+]);
+
 export interface RaftNodeOptions {
   readonly runtime: Runtime;
   readonly storage: Storage;
@@ -89,6 +96,12 @@ export interface RaftNodeEvents {
 export interface InitialRaftState {
   readonly servers: readonly RaftServer[];
   readonly term: Term;
+}
+
+/** Where a write can enter the log: only in the term `term`, and after the index `after`. */
+export interface WritePosition {
+  readonly term: Term;
+  readonly after: LogIndex;
 }
 
 export class RaftNode {
@@ -258,6 +271,8 @@ export class RaftNode {
     if (rejectReason !== undefined) return rejectReason;
     const conflict = this.#identities?.rejectReasonOf(command);
     if (conflict !== undefined) return { kind: "rejected", message: conflict };
+    // A restore keeps all servers busy, and a change of the leader would make it fail.
+    if (restoreKinds.has(command.kind)) this.#driver?.feed({ kind: "expectPauses" });
     const release = this.#identities?.reserve(command);
     this.#pendingBytes += data.length + entryOverheadBytes;
     try {
@@ -268,6 +283,23 @@ export class RaftNode {
       this.#pendingBytes -= data.length + entryOverheadBytes;
       release?.();
     }
+  }
+
+  /**
+   * Where a command can enter the log if it is sent to `leader` now, with the current term.
+   * Undefined if that leader would not check the term.
+   */
+  positionOfWrite(leader: NodeId, command: Bytes): WritePosition | undefined {
+    if (command.length > unsplitBytesMax || this.#options.peers.reportOf(leader)?.checksWriteTerm !== true) return undefined;
+    const { term } = this;
+    // The leader has appended the entries of its term that are here before it gets the command.
+    return { term, after: this.lastTerm === term ? this.lastIndex : this.commitIndex };
+  }
+
+  /** True if no entry will ever be committed at this position, because a later term has it. */
+  isSuperseded({ term, after }: WritePosition): boolean {
+    const committedTerm = this.#machine?.termAt(Math.min(this.commitIndex, after + 1));
+    return committedTerm !== undefined && committedTerm > term;
   }
 
   /** The room in the log of the commands that wait in {@link write}. */
@@ -317,7 +349,7 @@ export class RaftNode {
   }
 
   /**
-   * Lets the server `to` lead or, if undefined, the one that has most of the log. Rejects with
+   * Lets the server `to` lead or, if undefined, the first that has the whole log. Rejects with
    * `rejected` if no such server has a vote, and with `timeout` if it did not take over.
    */
   async transferLeadership(to: NodeId | undefined): Promise<void> {

@@ -5,7 +5,7 @@ import type { Logger } from "../../../../core/ports/mod.ts";
 import { errorFromText, type RpcClient } from "../../../../core/rpc/client.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
-import { noServerMonitor } from "../../../support/current-server.ts";
+import { noServerMonitor, noSilenceDetector } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -35,6 +35,7 @@ function createCalls(held: Millis, respondingCall: number, remote = false) {
     first: () => order[0],
     size: 3,
     markResponsive() {},
+    hasRespondedSince: () => true,
     unreachable() {},
     failed: () => void order.push(order.shift() as KnownServer),
   } as unknown as ServerList;
@@ -45,6 +46,7 @@ function createCalls(held: Millis, respondingCall: number, remote = false) {
     client,
     servers,
     monitor: noServerMonitor,
+    silence: noSilenceDetector,
     clock,
     random,
     logger,
@@ -79,8 +81,12 @@ describe("ServerCalls logging", () => {
     const random = { uint32: () => 0, fork: () => random };
     const calls = new ServerCalls({
       client: { receive: () => Promise.reject(new AgentError("rejected", { message })) } as unknown as RpcClient,
-      servers: { first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }) } as unknown as ServerList,
+      servers: {
+        first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }),
+        hasRespondedSince: () => true,
+      } as unknown as ServerList,
       monitor: noServerMonitor,
+      silence: noSilenceDetector,
       clock: new VirtualClock(),
       random,
       logger: { log: (_level, _message, fields) => void logged.push(fields?.["error"]) } as Logger,
@@ -100,9 +106,11 @@ describe("ServerCalls after a refusal", () => {
         client: { receive: () => Promise.reject(new AgentError(code, { message: "full" })) } as unknown as RpcClient,
         servers: {
           first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }),
+          hasRespondedSince: () => true,
           failed: assert.fail,
         } as unknown as ServerList,
         monitor: noServerMonitor,
+        silence: noSilenceDetector,
         clock: new VirtualClock(),
         random,
         logger: { log: () => {} } as unknown as Logger,
@@ -130,8 +138,9 @@ describe("ServerCalls at servers with request limits", () => {
     const random = { uint32: () => 0, fork: () => random };
     const calls = new ServerCalls({
       client: { receive } as unknown as RpcClient,
-      servers: { first: () => order[0], size: 3, markResponsive() {}, failed } as unknown as ServerList,
+      servers: { first: () => order[0], size: 3, markResponsive() {}, hasRespondedSince: () => true, failed } as unknown as ServerList,
       monitor: { ...noServerMonitor, onOutage: () => assert.fail("a rate limit is no outage") },
+      silence: noSilenceDetector,
       clock,
       random,
       logger: { log: (_level, line) => void logged.push(line) } as Logger,

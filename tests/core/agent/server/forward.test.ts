@@ -12,7 +12,7 @@ describe("LeaderForwarder", () => {
     const group = { leader: () => leader, isLeader: () => false };
     const forwarder = new LeaderForwarder({
       clock,
-      raft: Object.assign(group, { isSoleVoter: () => false, writeFailure: undefined }),
+      raft: Object.assign(group, { isSoleVoter: () => false, writeFailure: undefined, isSuperseded: () => false }),
       currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
     });
     let response: string | undefined;

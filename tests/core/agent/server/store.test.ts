@@ -52,6 +52,7 @@ class Follower {
       leaseValid: () => false,
       isSoleVoter: () => false,
       electionTimeLeft: () => 0,
+      positionOfWrite: () => undefined,
       propose: () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" })),
       leader: () => this.leader,
       lastContact: () => (this.leader === undefined ? Number.POSITIVE_INFINITY : 12.5),
@@ -213,6 +214,7 @@ describe("a write that reaches the leader through another server", () => {
       metrics: new RequestAndApplyMetrics(noMetrics),
       raft: {
         isLeader: () => true,
+        term: 7,
         writeEncoded: async (_command: Command, data: Uint8Array) => {
           proposed.push(decode(data));
           return { kind: "conditional", isApplied: true };
@@ -235,6 +237,21 @@ describe("a write that reaches the leader through another server", () => {
       { kind: "tombstonesReap", index: 7 },
     ]);
     assert.equal((proposed[2] as { readonly now: number }).now, clock.wall());
+  });
+
+  it("the leader refuses a forwarded write for another term, which its sender may have sent again", async () => {
+    const proposed: unknown[] = [];
+    const store = leaderWith(new VirtualClock(), proposed);
+    const command = encode({ kind: "kv", op, now: 0 });
+    const serveFor = (term: number) => {
+      const request = decodeRequest(encodeRequest({ kind: "write", command, term }));
+      return store.serve(request?.kind === "write" ? request : assert.fail(), "follower");
+    };
+
+    await assert.rejects(serveFor(5), { code: "no-leader" });
+    assert.equal(proposed.length, 0);
+    await serveFor(7);
+    assert.equal(proposed.length, 1);
   });
 
   it("the leader refuses a malformed command that a follower has forwarded, whole or in pieces", async () => {

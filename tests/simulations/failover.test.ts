@@ -1,0 +1,257 @@
+/** Whole agents with default settings, whose leader falls silent, pauses, or loses its disk. */
+import type { Agent } from "../../core/agent/agent.ts";
+import { utf8 } from "../../core/types/bytes.ts";
+import { messageOf } from "../../core/types/errors.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import type { World } from "../simulator/world.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { createSession, eventually, get, put, sleep } from "./agent-swarm.ts";
+import { Datacenter, type Machine } from "./identity-swarm.ts";
+import { watchKinds, writeWatched } from "./watch-swarm.ts";
+
+const second: Millis = 1000;
+const seeds = Number(process.env["FAILOVER_SEEDS"] ?? 3);
+
+interface Cluster {
+  readonly world: World;
+  readonly datacenter: Datacenter;
+  readonly leader: Machine;
+  readonly follower: Machine;
+  readonly other: Machine;
+  /** Uses `leader`. */
+  readonly client: Machine;
+}
+
+function simulated(name: string, test: (cluster: Cluster) => Promise<void>, settings: object = {}): void {
+  it(name, async () => {
+    for (let seed = 1; seed <= seeds; seed++) {
+      const datacenter = new Datacenter(seed);
+      await datacenter.world.run(startCluster(datacenter, settings).then(test), 900 * second).catch((cause: unknown) => {
+        throw new Error(`seed ${seed}: ${messageOf(cause)}`, { cause });
+      });
+    }
+  });
+}
+
+async function startCluster(datacenter: Datacenter, settings: object): Promise<Cluster> {
+  const { world } = datacenter;
+  const [leader, follower, other] = await datacenter.found(settings);
+  const host = datacenter.host();
+  const hidden = [follower.host.address, other.host.address];
+  world.network.faults.cut = (from, to) => from === host.address && hidden.includes(to);
+  const client = await datacenter.start(host, "c1", { server: false, retry_join: [leader.host.address] });
+  await eventually(world, () => get(client.agent, "founded"));
+  world.network.faults.cut = () => false;
+  await writeWatched(leader.agent, 1);
+  // The connections that the client agent tried to open meanwhile time out.
+  await sleep(world, 15 * second + (world.random.uint32() % second));
+  for (const lines of datacenter.logs.values()) lines.length = 0;
+  return { world, datacenter, leader, follower, other, client };
+}
+
+/** Returns the virtual time that `work` takes from now. */
+async function durationOf(world: World, work: Promise<unknown>): Promise<Millis> {
+  const began = world.now;
+  await work;
+  return world.now - began;
+}
+
+async function assertWithin(world: World, limit: Millis, work: Promise<unknown>): Promise<void> {
+  const duration = await durationOf(world, work);
+  assert.ok(duration <= limit, `took ${Math.round(duration)} ms`);
+}
+
+function linesWith({ datacenter }: Cluster, text: string): readonly string[] {
+  return [...datacenter.logs.values()].flat().filter((line) => line.includes(text));
+}
+
+function currentLeader({ datacenter }: Cluster): Machine {
+  return datacenter.servers.find(({ agent }) => agent.cluster.isLeader()) ?? assert.fail("no server leads");
+}
+
+async function pauseFor(world: World, { host }: Machine, duration: Millis): Promise<void> {
+  host.pause();
+  await sleep(world, duration);
+  host.resume();
+}
+
+/** Creates a new key again and again. A write that is applied twice finds its key, and fails. */
+async function createKeysUntil(world: World, agent: Agent, prefix: string, end: Millis): Promise<void> {
+  for (let count = 0; world.now < end; count++) {
+    const op = { op: "cas", key: `${prefix}/${count}`, value: utf8("x"), flags: 0, index: 0 } as const;
+    const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() });
+    assert.deepEqual(result, { kind: "conditional", isApplied: true }, `the write of ${op.key}`);
+    await sleep(world, world.random.uint32() % 40);
+  }
+}
+
+describe("a leader that falls silent", () => {
+  simulated("a write at a follower succeeds within 1.2 s, although it was sent to the silent leader", async (cluster) => {
+    cluster.leader.host.pause();
+    await assertWithin(cluster.world, 1200, put(cluster.follower.agent, "k", "v"));
+  });
+
+  simulated("a read at a follower succeeds within 1.2 s of the leader's silence", async ({ world, leader, follower }) => {
+    leader.host.crash("power");
+    await assertWithin(world, 1200, get(follower.agent, "founded"));
+  });
+
+  simulated("a write at a client agent that was connected to the silent leader succeeds within 1.2 s", async (cluster) => {
+    cluster.leader.host.pause();
+    await assertWithin(cluster.world, 1200, put(cluster.client.agent, "k", "v"));
+    assert.equal(linesWith(cluster, "server does not respond, moving to another one").length, 1);
+  });
+
+  simulated("a read at a client agent that was connected to the silent leader succeeds within 1.2 s", async (cluster) => {
+    cluster.leader.host.crash("power");
+    await assertWithin(cluster.world, 1200, get(cluster.client.agent, "founded"));
+  });
+
+  simulated(
+    "a client agent that writes all the time sends later writes to another server than the silent leader",
+    async (cluster) => {
+      const { world, leader, client } = cluster;
+      for (let count = 0; count < 30; count++) await put(client.agent, "k", String(count));
+      leader.host.pause();
+      void put(client.agent, "unanswered", "v").catch(() => undefined);
+      await sleep(world, 300);
+      await assertWithin(world, second, put(client.agent, "k", "v"));
+    },
+  );
+
+  simulated("the watches of a client agent leave a silent leader within 3.5 s of an unanswered call", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const watches: Promise<unknown>[] = [];
+    for (const next of Object.values(watchKinds)) watches.push(next(client.agent, await next(client.agent, 0)));
+    await sleep(world, second);
+    leader.host.pause();
+    await assertWithin(world, 3500, Promise.all([...watches, writeWatched(client.agent, 2)]));
+  });
+
+  simulated("a silent leader is replaced although each sync of the other disks takes a second", async (cluster) => {
+    const { world, leader, follower, other } = cluster;
+    for (const { host } of [follower, other]) Object.assign(host.disk.faults, { latencyMin: second, latencyMax: second });
+    leader.host.pause();
+    await assertWithin(
+      world,
+      10 * second,
+      eventually(world, () => get(follower.agent, "founded")),
+    );
+  });
+
+  simulated(
+    "with raft_multiplier = 5, the followers wait for a silent leader for at least 4.5 s",
+    async ({ world, leader, follower }) => {
+      leader.host.pause();
+      const duration = await durationOf(
+        world,
+        eventually(world, () => get(follower.agent, "founded")),
+      );
+      assert.ok(duration >= 4500, `took ${Math.round(duration)} ms`);
+    },
+    { performance: { raft_multiplier: 5 } },
+  );
+});
+
+describe("a leader that only pauses", () => {
+  for (const duration of [900, 1500, 4000])
+    simulated(`a pause of the leader for ${duration} ms fails no write at any agent, and applies none twice`, async (cluster) => {
+      const { world, leader, follower, other, client } = cluster;
+      const end = world.now + duration + 500;
+      const writers = [leader, follower, other, client].flatMap(({ agent, host }) =>
+        [1, 2].map((writer) => createKeysUntil(world, agent, `${host.name}/${writer}`, end)),
+      );
+      await Promise.all([...writers, sleep(world, 200).then(() => pauseFor(world, leader, duration))]);
+    });
+
+  simulated("a leader that is cut off for two seconds fails no write at any agent, and applies none twice", async (cluster) => {
+    const { world, leader, follower, client } = cluster;
+    const end = world.now + 2500;
+    const writers = [leader, follower, client].map(({ agent, host }) => createKeysUntil(world, agent, host.name, end));
+    await sleep(world, 200);
+    world.network.faults.cut = (from, to) => (from === leader.host.address) !== (to === leader.host.address);
+    await sleep(world, 2 * second);
+    world.network.faults.cut = () => false;
+    await Promise.all(writers);
+  });
+
+  simulated("after an unnecessary election, equal pauses of the leader cause no further one", async (cluster) => {
+    const { world } = cluster;
+    for (let round = 0; round < 5; round++) {
+      await pauseFor(world, currentLeader(cluster), 1500);
+      await sleep(world, 20 * second);
+    }
+    assert.equal(linesWith(cluster, "election won").length, 1);
+  });
+
+  simulated("five quiet minutes after a pause, a silent leader is replaced quickly again", async (cluster) => {
+    const { world, datacenter } = cluster;
+    await pauseFor(world, cluster.leader, 1500);
+    await sleep(world, 300 * second);
+    const leader = currentLeader(cluster);
+    const survivor = datacenter.servers.find((server) => server !== leader) as Machine;
+    leader.host.pause();
+    await assertWithin(world, 1200, put(survivor.agent, "k", "v"));
+  });
+
+  simulated("a leader that has begun a restore stays in office through a pause of three seconds", async (cluster) => {
+    const { world, leader } = cluster;
+    await leader.agent.store.write({ kind: "restoreDiscard", id: "unknown" });
+    await sleep(world, 200);
+    await pauseFor(world, leader, 3 * second);
+    await sleep(world, second);
+    assert.equal(currentLeader(cluster), leader);
+  });
+});
+
+describe("a client agent whose server is slow", () => {
+  simulated("a client agent stays with a server that answers pings while its writes wait for the disks", async (cluster) => {
+    const { world, datacenter, client } = cluster;
+    for (const { host } of datacenter.servers) host.disk.faults.stalledUntil = world.now + 3 * second;
+    await put(client.agent, "k", "v");
+    assert.deepEqual(linesWith(cluster, "server does not respond"), []);
+  });
+
+  simulated("a client agent stays with its server if its link to all servers is slow", async (cluster) => {
+    const { world, client } = cluster;
+    world.network.faults.linkDelay = (from, to) => ([from, to].includes(client.host.address) ? 450 : 0);
+    await put(client.agent, "k", "v");
+    assert.equal(await get(client.agent, "k"), "v");
+    assert.deepEqual(linesWith(cluster, "server does not respond"), []);
+  });
+});
+
+describe("a leader whose disk hangs", () => {
+  simulated("reads and writes wait for less than a second while the leader's disk hangs and it hands over", async (cluster) => {
+    const { world, leader, follower, client } = cluster;
+    leader.host.disk.faults.stalledUntil = world.now + 600 * second;
+    const end = world.now + 15 * second;
+    while (world.now < end) {
+      await assertWithin(world, second, put(client.agent, "k", "v"));
+      await assertWithin(world, second, Promise.all([leader, follower, client].map(({ agent }) => get(agent, "k"))));
+      await sleep(world, 200);
+    }
+    assert.notEqual(currentLeader(cluster), leader);
+    assert.equal(linesWith(cluster, "a write to the disk has not finished in time, stepping down").length, 1);
+  });
+
+  for (const count of [1, 2])
+    simulated(
+      `reads and renewals go on when ${count} of the followers' disks hang a second after the leader's`,
+      async (cluster) => {
+        const { world, leader, follower, other, client } = cluster;
+        const session = await createSession(client.agent, "c1", "10s");
+        leader.host.disk.faults.stalledUntil = world.now + 600 * second;
+        await put(client.agent, "k", "v");
+        await sleep(world, second);
+        for (const { host } of [follower, other].slice(0, count)) host.disk.faults.stalledUntil = world.now + 600 * second;
+
+        for (let round = 0; round < 30; round++) {
+          await sleep(world, second);
+          assert.equal(await get(client.agent, "k"), "v");
+          assert.equal(await client.agent.store.renewSession(session), true);
+        }
+        assert.equal(currentLeader(cluster), leader);
+      },
+    );
+});
