@@ -21,7 +21,7 @@ import { Watchers } from "./watchers.ts";
 const daySeconds = 30;
 /** A change that a watcher has not seen this long after the day counts as missed. */
 const lateSecondsMax = 20;
-const watchersAt = (scale: number): number => Math.round(3000 * Math.min(1, scale));
+export const watchersAt = (scale: number): number => Math.round(3000 * Math.min(1, scale));
 
 export async function* productionCluster({ command, scale, seed, warmUpSeconds }: BenchOptions): AsyncGenerator<Figure> {
   const random = seeded(seed);
@@ -148,7 +148,7 @@ async function* alone(
   }
 }
 
-async function sendMixedLoad(traffic: Traffic, seconds: number): Promise<void> {
+export async function sendMixedLoad(traffic: Traffic, seconds: number): Promise<void> {
   const days = seconds / daySeconds;
   await Promise.all([
     evenly({ count: 200 * days, seconds }, () => traffic.change()),

@@ -30,15 +30,22 @@ export interface Variant {
   /** How many of the two targets are followers instead of client agents. */
   readonly serverTargets?: 0 | 1 | 2;
   readonly hiddenNodes?: readonly string[];
+  /** Further settings of the agent that binds to `address`. */
+  readonly settingsOf?: ((address: string, role: "server" | "client") => object) | undefined;
 }
 
-export async function deploy(command: string, { serverTargets = 0, hiddenNodes = [] }: Variant = {}): Promise<Deployment> {
+export async function deploy(
+  command: string,
+  { serverTargets = 0, hiddenNodes = [], settingsOf }: Variant = {},
+): Promise<Deployment> {
   const site = new Site(command);
   const joining = { retry_join: [1, 2, 3].map((host) => site.addressOf(host)) };
-  const server = (host: number) => site.start(host, "server", { bootstrap_expect: 3, ...joining });
+  const server = (host: number) =>
+    site.start(host, "server", { bootstrap_expect: 3, ...joining, ...settingsOf?.(site.addressOf(host), "server") });
+  const client = (host: number) => site.start(host, "client", { ...joining, ...settingsOf?.(site.addressOf(host), "client") });
   const [servers, clients] = await Promise.all([
     Promise.all([server(1), server(2), server(3)]),
-    Promise.all([site.start(4, "client", joining), site.start(5, "client", joining)]),
+    Promise.all([client(4), client(5)]),
   ]);
   const agents = [...servers, ...clients];
   for (const agent of agents) await serves(agent);

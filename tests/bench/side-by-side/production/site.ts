@@ -53,9 +53,9 @@ export class Site {
   }
 
   /** Runs the agent that is configured for this address, with the data that it has. */
-  run(address: string): Promise<RunningAgent> {
+  run(address: string, command = this.#command): Promise<RunningAgent> {
     const args = [`-config-file=${address}.json`];
-    return RunningAgent.start({ command: this.#command, cwd: this.#folder, args, address, ready: /Consul agent running!/ });
+    return RunningAgent.start({ command, cwd: this.#folder, args, address, ready: /Consul agent running!/ });
   }
 
   /** Starts one server and one client agent. Resolves when the client agent accepts writes. */
