@@ -106,6 +106,12 @@ export interface AgentConfig {
      */
     readonly rpcRate: number;
     readonly rpcMaxBurst: number;
+    /** How many reads and writes per second a server accepts. Infinity means no limit. */
+    readonly requestLimits: {
+      readonly mode: "disabled" | "permissive" | "enforcing";
+      readonly readRate: number;
+      readonly writeRate: number;
+    };
   };
   readonly ui: boolean;
   /** A directory that is served instead of the web UI, or "". */
@@ -130,7 +136,8 @@ export interface AgentConfig {
   readonly discoveryMaxStale: Millis;
   readonly sessionTtlMin: Millis;
 
-  readonly raftMultiplier: number;
+  /** Undefined if the heartbeat timeout adapts. */
+  readonly raftMultiplier: number | undefined;
   readonly raftSnapshotThreshold: number;
   readonly raftSnapshotInterval: Millis;
   readonly raftTrailingLogs: number;

@@ -49,9 +49,10 @@ import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
 import { fromWireResult, type PeerRequests, type ServerRequest, toWireResult } from "./peer-requests.ts";
 import { encodeCommand } from "./raft/fsm.ts";
-import type { RaftNode } from "./raft/raft-node.ts";
+import { type RaftNode, restoreKinds } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { ReadBarrier, readTimeout } from "./read-barrier.ts";
+import type { RequestLimiter } from "./request-limiter.ts";
 
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;
@@ -82,9 +83,9 @@ export interface ServerStoreOptions {
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
+  /** Counts what followers forward. All other requests were counted before they got here. */
+  readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }
-
-const restoreKinds: ReadonlySet<Command["kind"]> = new Set(["restoreBegin", "restoreChunk", "restoreEnd", "restoreDiscard"]);
 
 type ServedRequest = Extract<ServerRequest, { readonly kind: "write" | "writePiece" | "readIndex" | "renewSession" }>;
 
@@ -105,7 +106,7 @@ export class ServerStore implements StoreApi {
     this.#sender = new WriteSender(requests);
     this.#receiver = new WriteReceiver({
       clock,
-      write: (command) => this.#proposeStamped(command),
+      write: (command, from) => this.#proposeStamped(command, from),
     });
   }
 
@@ -257,13 +258,18 @@ export class ServerStore implements StoreApi {
     }
     const { here, value } = await this.#forwarder.forward<CommandResult>({
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
-      there: (leader) =>
-        this.#forwarder.sendToLeader(leader, false, () => this.#sender.send(leader, data, writeTimeout).then(fromWireResult)),
+      there: (leader) => this.#writeAt(leader, data),
       repeatable: false,
       ends: { cancel: options.cancel, at: "soon" },
     });
     if (here || value.kind !== "rejected") return value;
     return { ...value, message: forwardedErrorPrefix + value.message };
+  }
+
+  #writeAt(leader: NodeId, data: Bytes): Promise<CommandResult> {
+    const position = this.#options.raft.positionOfWrite(leader, data);
+    const send = () => this.#sender.send(leader, data, writeTimeout, position?.term).then(fromWireResult);
+    return this.#forwarder.sendToLeader(leader, false, send, position);
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
@@ -290,10 +296,13 @@ export class ServerStore implements StoreApi {
       case "writePiece":
         return toWireResult(await this.#receiver.take(from, request));
       case "write":
-        return toWireResult(await this.#proposeStamped(request.command));
+        // Its sender may have given up on the earlier term, and have sent it to another leader.
+        if (request.term !== undefined && request.term !== this.#options.raft.term) throw noLeader();
+        return toWireResult(await this.#proposeStamped(request.command, from));
       case "readIndex":
         return this.#readBarrier.readIndex(request.consistent);
       case "renewSession":
+        this.#options.requestLimiter?.admitMethod("Session.Renew", from);
         return this.#renewHere(request.id);
       default:
         return unreachable(request);
@@ -304,6 +313,13 @@ export class ServerStore implements StoreApi {
   onLeader(): void {
     this.#forwarder.onLeader();
     this.#readBarrier.onLeader();
+    if (this.#forwarder.hasWritesAtFormerLeader) void this.#resendSupersededWrites();
+  }
+
+  async #resendSupersededWrites(): Promise<void> {
+    // After an error, the next change of the leader tries again, or the writes time out.
+    await this.#readBarrier.reach("default").catch(() => undefined);
+    this.#forwarder.resendSupersededWrites();
   }
 
   stop(): void {
@@ -315,13 +331,15 @@ export class ServerStore implements StoreApi {
    * Puts this leader's time into a command that came from another server or has waited. So the
    * times in records come from a single clock.
    */
-  #proposeStamped(data: Bytes): Promise<unknown> {
+  #proposeStamped(data: Bytes, follower?: NodeId): Promise<unknown> {
     const command = tryDecodeZeroCopy(data)?.value as Command | null | undefined;
     if (typeof command?.kind !== "string") throw badRequest("malformed command from another server");
 
     if ("now" in command) Object.assign(command, { now: this.now() });
     // The sender's bytes are never proposed, because an earlier release has not validated them.
-    return this.#propose(command, encodeCommand(command));
+    const validated = encodeCommand(command);
+    if (follower !== undefined) this.#options.requestLimiter?.admitCommand(command.kind, follower);
+    return this.#propose(command, validated);
   }
 
   /** `data` is the encoded command. */

@@ -42,8 +42,9 @@ Servers:
     snapshot.
   snapshot_copy: Makes this agent a read-only server without gossip, which answers from the snapshot
     that `consul snapshot restore` gives it.
-  performance.raft_multiplier: Scales Raft's timeouts, from 1 to 10. The heartbeat and election
-    timeouts are this many seconds, and the leader's lease is half as long.
+  performance.raft_multiplier: Fixes Raft's timeouts, from 1 to 10. The heartbeat and election
+    timeouts are this many seconds, and the leader's lease is half as long. By default they are those
+    of 5, but [the heartbeat timeout adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.
@@ -272,6 +273,13 @@ Limits:
   limits.rpc_rate: How many requests per second this agent may make to the servers' state. A negative
     number means no limit.
   limits.rpc_max_burst: How many requests this agent may make in a row before `limits.rpc_rate` applies.
+  limits.request_limits.mode: What a server does with requests beyond its
+    [request rate limits](limits.md#request-rate-limits). `disabled` counts nothing, `permissive` logs
+    and counts them, and `enforcing` also refuses them. Client agents ignore it.
+  limits.request_limits.read_rate: How many reads per second this server accepts from all callers
+    together, after a burst of ten times as many. A negative number means no limit.
+  limits.request_limits.write_rate: How many writes per second this server accepts from all callers
+    together, after a burst of ten times as many. A negative number means no limit.
   limits.rpc_max_conns_per_client: The most connections that one IP address may have open at the server
     port. 0 turns this limit off.
   limits.rpc_handshake_timeout: How long a new connection to the server port may take to announce its

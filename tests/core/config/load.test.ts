@@ -63,7 +63,7 @@ describe("defaults", () => {
       serfWanBind: "0.0.0.0",
       taggedAddresses: { lan: "192.0.2.2", lan_ipv4: "192.0.2.2", wan: "192.0.2.2", wan_ipv4: "192.0.2.2" },
       ui: false,
-      raftMultiplier: 5,
+      raftMultiplier: undefined,
       gossipLan: {
         gossipNodes: 3,
         gossipInterval: 200,
@@ -620,6 +620,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     rpcHandshakeTimeout: 5000,
     rpcRate: Number.POSITIVE_INFINITY,
     rpcMaxBurst: 1000,
+    requestLimits: { mode: "disabled", readRate: Number.POSITIVE_INFINITY, writeRate: Number.POSITIVE_INFINITY },
   },
   ui: true,
   uiDir: "",
