@@ -135,7 +135,8 @@ const groupOrder = [
 ];
 
 /** These tests run on Node, and start `consul` on the job's runtime. All others run on it. */
-const drivenByNode = /^(?:program|clusters|interop|ui|targets|kubernetes|power-cut)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
+const drivenByNode =
+  /^(?:program|clusters|interop|ui|targets|kubernetes|power-cut)\/|^docs\/(?!translations)|^history\/(?!checkers)/;
 
 /** These tests also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;

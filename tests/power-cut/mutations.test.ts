@@ -9,7 +9,8 @@ import { runPowerCuts } from "./scenario.ts";
 enterOwnNetwork({ withOwnMounts: true });
 
 /** A failure for another reason, such as a broken build, proves nothing. */
-const lossOrCorruption = /After a power cut .*(?:is lost|has lost its node ID|Error starting agent[^\n]*(?:corrupt|Cannot resume))/s;
+const lossOrCorruption =
+  /After a power cut .*(?:is lost|has lost its node ID|Error starting agent[^\n]*(?:corrupt|Cannot resume))/s;
 
 describe("power cuts of a program with a missing sync", { skip: missingForDisks() }, () => {
   const random = seededRandom("missing syncs");
