@@ -508,7 +508,7 @@ export const rebootMutations: readonly Mutation[] = [
   one(
     "a replaced agent's sessions stay",
     "core/agent/leader/reconcile.ts",
-    "this.#endSessions(member.name, Number.POSITIVE_INFINITY,",
+    "this.#endSessions(member.name, Infinity,",
     "this.#endSessions(member.name, 0,",
   ),
   one("a rebooted agent tries only once", "core/agent/local/reboot.ts", "again(retryDelayMax);", ""),

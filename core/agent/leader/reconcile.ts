@@ -310,11 +310,7 @@ export class Reconciliation {
       logger.log("info", "member joined, marking health alive", { member: member.name });
       if (isTaken) {
         // The new agent creates no session until the node has its ID (local/reboot.ts).
-        await this.#endSessions(
-          member.name,
-          Number.POSITIVE_INFINITY,
-          "member was replaced by another agent, ending its session",
-        );
+        await this.#endSessions(member.name, Infinity, "member was replaced by another agent, ending its session");
         await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealthCheck("passing"), node);
       }
       await this.#register(member, service, serfHealthCheck("passing"), isSame ? undefined : node);

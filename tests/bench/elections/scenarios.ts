@@ -125,7 +125,7 @@ export async function runScenario(name: string, options: ScenarioOptions): Promi
   const catalog = inventCatalog(random, stress.scale);
   const deployment = await deploy(stress.firstProgram ?? options.program, { settingsOf: stress.settingsOf });
   const { clients } = deployment;
-  await Array.fromAsync(fill(deployment, catalog));
+  for await (const _figure of fill(deployment, catalog));
 
   const traffic = new Traffic(deployment, catalog, random);
   const watchers = new Watchers(traffic);

@@ -220,7 +220,7 @@ export class Ledger {
     }
   }
 
-  /** A server's state machine took an entry. A follower's disk need not have it yet. */
+  /** A server's state machine took an entry. Its own disk need not have it yet. */
   took(id: NodeId, inTerm: Term, entry: LogEntry, result: CommandResult | undefined, catalog: Catalog, isDurable = true): void {
     const { index, term, type, data } = entry;
     const actual = result === undefined ? "" : resultText(result);

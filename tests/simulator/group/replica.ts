@@ -466,7 +466,7 @@ export class Replica {
     if (isFirst && command?.kind === "lockDelaysEnd")
       for (const delay of command.delays) group.ledger.delayEnded(delay, group.now);
     this.catalog.watches.flush();
-    const isDurable = this.machine.role === "leader" || entry.index <= this.machine.durableIndex;
+    const isDurable = entry.index <= this.machine.durableIndex;
     group.ledger.took(id, this.machine.term, entry, result, this.catalog, isDurable);
     return result;
   }

@@ -43,7 +43,13 @@ describe("LeaderForwarder at a leader with request limits", () => {
     const sentAt: number[] = [];
     const forwarder = new LeaderForwarder({
       clock,
-      raft: { leader: () => "leader", isLeader: () => false, isSoleVoter: () => false, writeFailure: undefined },
+      raft: {
+        leader: () => "leader",
+        isLeader: () => false,
+        isSoleVoter: () => false,
+        writeFailure: undefined,
+        isSuperseded: () => false,
+      },
       currentConfig: () => ({ rpcHoldTimeout: 1600 }) as AgentConfig,
     });
     const there = async (): Promise<void> => {
