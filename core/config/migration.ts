@@ -26,9 +26,9 @@ export function termAfterMove({ term, index }: { readonly term: number; readonly
 
 /**
  * The term of the snapshot with which Consul's log begins after a move back. It is lower than
- * {@link termAfterMove}, so a server that is prepared late, with whatever file, loses every election
- * against servers that have begun. But it outranks the logs from before the move, including that of
- * a move back which began at the term `givenUpTerm` and was given up.
+ * {@link termAfterMove}, so a server that is prepared late, with whatever file, loses every
+ * election against servers that have begun. But it outranks the logs from before the move,
+ * including that of a move back which began at the term `givenUpTerm` and was given up.
  */
 export function snapshotTermAfterMove(
   meta: { readonly term: number; readonly index: number },

@@ -356,8 +356,8 @@ export class RaftDriver {
   }
 
   /**
-   * Hands leadership to `to` or, if undefined, to the first voter that has the whole log. `onLeader`
-   * reports the outcome.
+   * Hands leadership to `to` or, if undefined, to the first voter that has the whole log.
+   * `onLeader` reports the outcome.
    */
   transferLeadership(to?: NodeId): void {
     this.feed({ kind: "transfer", to });

@@ -171,7 +171,7 @@ function advanceRound(raft: RaftState, leadership: Leadership): void {
   );
   if (acknowledged <= leadership.roundAcknowledged) return;
   leadership.roundAcknowledged = acknowledged;
-  // A gap between the answers was caused by a pause of this leader, of the network or of a majority.
+  // A gap between the answers shows a pause of this leader, of the network or of a majority.
   raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - leadership.roundAcknowledgedAt);
   leadership.roundAcknowledgedAt = raft.now;
   const oldest = leadership.round - leadership.roundTimes.length + 1;

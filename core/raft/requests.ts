@@ -252,7 +252,7 @@ export class PendingRequests {
         // A leader's snapshot has replaced that part of the log.
         first.reject(new AgentError("leadership-lost", { message: leadershipLostMessage }));
       } else if (first.term !== entry.term) {
-        // Another entry has its index, or a later term has begun before it. It will never be applied.
+        // Another entry has its index, or a later term has begun before it, so it is never applied.
         first.reject(proposalDroppedError("not-leader"));
       } else {
         this.#onResult(now - (first.deadline - waitMax));

@@ -4,7 +4,7 @@
  * over after one election timeout, the leader goes on.
  *
  * A campaign ends the leader's term, whether it succeeds or not. So the leader first appends an
- * empty entry. When the successor and a majority have stored that, their disks can store votes, too.
+ * empty entry. If the successor and a majority store that, their disks can store votes, too.
  */
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import type { StepDownReason } from "./messages.ts";

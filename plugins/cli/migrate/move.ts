@@ -146,7 +146,7 @@ function checkLaterFiles(move: MigrationOptions): string | undefined {
   return "Another server would accept a later snapshot, and could then also lose writes that are made after the move. Use -force only if you prepare every server with this same file";
 }
 
-/** That release lets Consul begin at the term 1, so any server that is prepared here outranks it. */
+/** 1.0.0-rc.1 lets Consul begin at the term 1, so a server that is prepared here outranks it. */
 function checkRelease(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
   return "This cluster ran 1.0.0-rc.1. If that release has prepared another server, Consul can elect this one and lose all writes since the move. If Consul already runs, start this server with an empty data directory instead. Use -force only if this release prepares every server";

@@ -1,7 +1,7 @@
 /**
  * Measures the price of a short heartbeat timeout: counts elections, failed requests and lost locks
- * of a cluster whose servers are all alive, but under stress. Two programs run in turn, with default
- * settings. It needs Linux and root.
+ * of a cluster whose servers are all alive, but under stress. Two programs run in turn, with
+ * default settings. It needs Linux and root.
  *
  * usage: node tests/bench/elections/main.ts --program PATH --baseline PATH [--only SCENARIO,…] [--seconds S]
  *
