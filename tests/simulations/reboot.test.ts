@@ -131,6 +131,18 @@ describe("a machine that reboots", () => {
       assert.deepEqual(await pair.sessionsAfter(90_000), new Set([session]));
     }));
 
+  it("a session survives that an agent with a new ID creates before the leader has heard of that ID", () =>
+    Pair.run(async (pair) => {
+      const { host } = pair.client;
+      await pair.server.agent.store.write({ kind: "sessionDestroy", id: pair.session, now: 0 });
+      host.crash("process");
+      host.disk.copyFrom(new SimDisk(host, pair.datacenter.world.random));
+      await pair.restartClient();
+      while (pair.client.agent.cluster.members("lan").length < 2) await pair.sleep(1);
+      const session = await createNodeSession(pair.client);
+      assert.deepEqual(await pair.sessionsAfter(90_000), new Set([session]));
+    }));
+
   it("an agent with a new data directory and the same ID keeps the node's sessions", () =>
     Pair.run(async (pair) => {
       const { host, agent } = pair.client;
@@ -149,6 +161,14 @@ describe("a machine that reboots", () => {
         session = await pair.sleep(1).then(() => createNodeSession(pair.server, { node: "c2" }).catch(() => undefined));
       await starting;
       assert.deepEqual(await pair.sessionsAfter(90_000), new Set([pair.session, session]));
+    }));
+
+  it("an agent with the name of a running one can create sessions after a short wait", () =>
+    Pair.run(async (pair) => {
+      await pair.server.agent.store.write({ kind: "sessionDestroy", id: pair.session, now: 0 });
+      const namesake = await pair.datacenter.start(pair.datacenter.host(), "c1", asClient);
+      const session = await pair.createSession(namesake);
+      assert.deepEqual(await pair.sessionsAfter(90_000), new Set([session]));
     }));
 
   it("a clone of a running agent does not end the original's sessions", () =>

@@ -309,8 +309,10 @@ export class Reconciliation {
     if (!isSame || health !== "passing" || (service !== undefined && !services.some((entry) => describes(entry, service)))) {
       logger.log("info", "member joined, marking health alive", { member: member.name });
       if (isTaken) {
-        // The new agent creates no session until the node has its ID (local/reboot.ts).
-        await this.#endSessions(member.name, Infinity, "member was replaced by another agent, ending its session");
+        // The new agent creates no session until the node has its ID (local/reboot.ts). An agent
+        // of Consul, which lacks the tag, does not wait, so the sessions may be its own.
+        if (member.tags[startTag] !== undefined)
+          await this.#endSessions(member.name, Infinity, "member was replaced by another agent, ending its session");
         await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealthCheck("passing"), node);
       }
       await this.#register(member, service, serfHealthCheck("passing"), isSame ? undefined : node);

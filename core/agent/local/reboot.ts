@@ -18,7 +18,7 @@
 import type { ReadMeta, StoreApi } from "../../api/store.ts";
 import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
-import type { CheckRecord, SessionRecord } from "../../catalog/model/records.ts";
+import type { CheckRecord, NodeRecord, SessionRecord } from "../../catalog/model/records.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
@@ -26,7 +26,7 @@ import { omit } from "../../schema/table.ts";
 import { wasContinuedBySerf } from "../../serf/snapshot.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
-import { hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
+import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
 
@@ -195,7 +195,10 @@ export class Reboot {
     const options = { consistency: "default", token: token() } as const;
     const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, options);
     const mayBeHidden = mayHideSessions || sessions.meta.isFiltered === true;
-    if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) return true;
+    if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) {
+      await this.#requireNoTakeover(sessions.meta);
+      return true;
+    }
     if (this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) {
       if (this.#hasRebooted)
         logger.log(
@@ -210,10 +213,7 @@ export class Reboot {
     const check = known.checks.find(({ checkId }) => checkId === serfHealth);
     if (check === undefined || check.status === "critical") return true;
     // This may be a clone, or have the name by mistake, and the other agent may be alive.
-    if (known.node.id !== id || known.node.address !== address)
-      throw rejected(
-        `The node ${node} still belongs to the agent ${known.node.id} at ${known.node.address}. Try again, or give this agent a name of its own`,
-      );
+    if (known.node.id !== id || known.node.address !== address) throw otherAgentError(known.node);
     if (!this.#hasRebooted) return true;
 
     const rejectReason = await this.#replace(check);
@@ -224,15 +224,38 @@ export class Reboot {
     return true;
   }
 
-  /** True if the attempt is late, and the node may have got a session since the first one. */
-  #isTooLate({ index }: ReadMeta, visible: readonly SessionRecord[], mayBeHidden: boolean): boolean {
+  /**
+   * Throws while the leader is about to give the node this agent's ID, because it would then end a
+   * new session, too. If that takes long, the other agent is alive and keeps the node.
+   */
+  async #requireNoTakeover(meta: ReadMeta): Promise<void> {
+    const { store, token } = this.#options;
+    const { id, node } = this.#options.node();
+    if (this.#lateSince(meta) !== undefined) return;
+
+    const { result: known } = await store.read<"nodeInfo">(
+      { kind: "nodeInfo", node },
+      { consistency: "default", token: token() },
+    );
+    if (known === undefined || known.node.id === id || known.node.id === "") return;
+    if (known.checks.some(({ checkId, status }) => checkId === serfHealth && status === "passing"))
+      throw otherAgentError(known.node);
+  }
+
+  /** If this attempt is late, returns the index of the sessions at the first one. */
+  #lateSince({ index }: ReadMeta): LogIndex | undefined {
     const now = this.#options.clock.monotonic();
     this.#firstRead ??= { at: now, index };
-    const first = this.#firstRead;
-    if (now < first.at + lateAfter) return false;
+    return now < this.#firstRead.at + lateAfter ? undefined : this.#firstRead.index;
+  }
+
+  /** True if the attempt is late, and the node may have got a session since the first one. */
+  #isTooLate(meta: ReadMeta, visible: readonly SessionRecord[], mayBeHidden: boolean): boolean {
+    const firstIndex = this.#lateSince(meta);
+    if (firstIndex === undefined) return false;
     // The index is that of all sessions, so it cannot tell whose have changed.
-    if (mayBeHidden) return index > first.index;
-    return visible.some((session) => dependsOnNodeHealth(session) && session.createIndex > first.index);
+    if (mayBeHidden) return meta.index > firstIndex;
+    return visible.some((session) => dependsOnNodeHealth(session) && session.createIndex > firstIndex);
   }
 
   /** Returns the reason if the servers refuse. */
@@ -266,4 +289,10 @@ export class Reboot {
       logger.log("warn", "cannot save the boot ID, so the next start may end this node's sessions", { error: messageOf(error) }),
     );
   }
+}
+
+function otherAgentError({ node, id, address }: Pick<NodeRecord, "node" | "id" | "address">): AgentError {
+  return rejected(
+    `The node ${node} still belongs to the agent ${id} at ${address}. Try again, or give this agent a name of its own`,
+  );
 }

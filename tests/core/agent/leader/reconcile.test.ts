@@ -7,7 +7,7 @@ import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
-import { registration, serviceFields } from "../../../support/registration.ts";
+import { registration, serviceFields, sessionFields } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 function world(lan?: Pool) {
@@ -61,6 +61,19 @@ function client(name: string, id: number, more: Partial<Member> = {}): Member {
 }
 
 describe("member reconciliation", () => {
+  for (const [program, tags, left] of [
+    ["Proconsul", { proconsul_start: "1" }, 0],
+    ["Consul", {}, 1],
+  ] as const)
+    it(`an agent of ${program} that takes over a node ${left > 0 ? "keeps" : "ends"} its sessions`, async () => {
+      const { catalog, reconciliation, members, write, establish } = world();
+      members.push(client("a", 1));
+      await establish();
+      await write({ kind: "sessionCreate", session: sessionFields(1, { node: "a", nodeChecks: ["serfHealth"] }), now: 0 });
+      await reconciliation.one(client("a", 2, { tags: { ...client("a", 2).tags, ...tags } }));
+      assert.equal(catalog.evaluate({ kind: "sessions" }).result.length, left);
+    });
+
   it("a new leader deregisters a node that is missing from gossip after a 10s grace period", async () => {
     const { clock, reconciliation, members, health, establish } = world();
     members.push(client("a", 1), client("b", 2));
