@@ -153,6 +153,12 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     return this.#aliases > 0;
   }
 
+  /** True if the check has been critical for so long that its service must be removed. */
+  isDueForReap(now: Millis, id: string): boolean {
+    const entry = this.#entries.get(id);
+    return entry?.criticalSince !== undefined && now - entry.criticalSince > entry.plan.reapAfter;
+  }
+
   hasTtl(id: string): boolean {
     return this.#entries.get(id)?.plan.kind === "ttl";
   }
@@ -412,10 +418,10 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   #reap(now: Millis): void {
     let left = false;
     const reaped = new Set<string>();
-    for (const { plan, criticalSince } of this.#entries.values()) {
+    for (const { plan } of this.#entries.values()) {
       if (plan.reapAfter === Number.POSITIVE_INFINITY) continue;
       left = true;
-      if (criticalSince === undefined || now - criticalSince <= plan.reapAfter || reaped.has(plan.serviceId)) continue;
+      if (!this.isDueForReap(now, plan.id) || reaped.has(plan.serviceId)) continue;
       reaped.add(plan.serviceId);
       this.#reaps.push({ serviceId: plan.serviceId, checkId: plan.id });
     }

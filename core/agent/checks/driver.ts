@@ -140,6 +140,11 @@ export class ChecksDriver {
     this.persistSessionChecks();
   }
 
+  /** Like {@link ChecksMachine.isDueForReap}. */
+  isDueForReap(id: string): boolean {
+    return this.#machine.isDueForReap(this.#options.clock.monotonic(), id);
+  }
+
   /** True if the runtime's alarms persist the status and the TTL of each check. */
   get persistsStatuses(): boolean {
     return this.#options.alarms !== undefined;

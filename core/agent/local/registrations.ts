@@ -453,12 +453,17 @@ export class Registrations implements LocalApi {
    * `deregister_critical_service_after`.
    */
   async onReap(serviceId: string, checkId: string): Promise<void> {
-    this.#options.logger.log("info", "Check for service has been critical for too long; deregistering service", {
-      service: serviceId,
-      check: checkId,
-    });
+    const reap = (files: FileChanges): void => {
+      // The service may have recovered, or have been replaced, while this waited for the disk.
+      if (this.#runner?.isDueForReap(checkId) !== true) return;
+      this.#options.logger.log("info", "Check for service has been critical for too long; deregistering service", {
+        service: serviceId,
+        check: checkId,
+      });
+      this.#deregisterService(files, serviceId, true);
+    };
     // A failed write is logged and tried again.
-    await this.#commits.add((files) => this.#deregisterService(files, serviceId, true)).catch(() => undefined);
+    await this.#commits.add(reap).catch(() => undefined);
   }
 
   /**

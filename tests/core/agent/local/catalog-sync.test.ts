@@ -229,6 +229,19 @@ describe("the sync of a change", () => {
     assert.deepEqual([servers.writes.slice(1), await disk.ids()], [["deregister web reaped outage as default"], []]);
   });
 
+  it("a critical service stays if it recovers while its removal waits for the disk", async () => {
+    const { local, state, clock, disk } = await agentWithWeb({ checks: [ttlCheck("c", { deregisterCriticalServiceAfter: 1 })] });
+    await local.updateTtl("c", "critical", "");
+    disk.before = () => new Promise<void>((resolve) => void clock.after(130_000, resolve));
+    const other = local.registerCheck(ttlCheck("other"));
+    await clock.advance(120_000);
+    const recovery = local.updateTtl("c", "passing", "");
+    disk.before = () => undefined;
+    await clock.advance(20_000);
+    await Promise.all([other, recovery]);
+    assert.equal(state.services.has("web"), true);
+  });
+
   for (const [error, lines, attempts] of [
     [rejected("Unknown service ID 'web'"), ["info Deregistered service service=web"], 1],
     [rejected("no"), ["error anti_entropy: failed to sync changes error=no"], 2],
