@@ -58,6 +58,8 @@ export interface ServerContext {
     /** Resolves when that copy is as fresh as the consistency mode demands. */
     fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
     hasLeader(): boolean;
+    /** Like `raft.write`, but keeps to the server's memory budget. */
+    writeAsLeader(command: Command): Promise<CommandResult>;
   };
   readonly raft: {
     isLeader(): boolean;

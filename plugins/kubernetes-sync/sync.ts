@@ -282,15 +282,14 @@ export class Sync {
 
   /** Returns the first error. An instance that the catalog refuses does not hold up the others. */
   async #write(writes: Writes): Promise<string | undefined> {
-    const { server, cancel } = this.#options;
+    const { server } = this.#options;
     let firstError: string | undefined;
     for (let from = 0; from < writes.length; from += instancesPerTxnMax) {
       const batch = writes.slice(from, from + instancesPerTxnMax);
       const ops = batch.flat();
       this.#throwIfCancelled();
-      // Unlike `raft.write`, the store keeps to the server's memory budget.
       const result = await server.store
-        .write({ kind: "txn", ops, now: server.store.now() }, { cancel })
+        .writeAsLeader({ kind: "txn", ops, now: server.store.now() })
         .catch((error) => ({ kind: "rejected", message: messageOf(error) }) as const);
       this.#throwIfCancelled();
       if (result.kind === "rejected") return result.message;
@@ -304,10 +303,10 @@ export class Sync {
 
   /** A transaction cannot record an outage. */
   async #removeWithOutage(serviceId: string): Promise<void> {
-    const { server, settings, cancel } = this.#options;
+    const { server, settings } = this.#options;
     this.#throwIfCancelled();
     const removal = { kind: "deregister", node: settings.nodeName, serviceId, checkId: undefined } as const;
-    await server.store.write({ ...removal, recordsOutage: true, now: server.store.now() }, { cancel });
+    await server.store.writeAsLeader({ ...removal, recordsOutage: true, now: server.store.now() });
   }
 
   #report(key: string, notice: Notice | undefined): void {

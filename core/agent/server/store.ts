@@ -266,6 +266,15 @@ export class ServerStore implements StoreApi {
     return { ...value, message: forwardedErrorPrefix + value.message };
   }
 
+  /**
+   * Like {@link write}, but rejects with `no-leader` instead of passing the command on. A leader's
+   * decision must not reach its successor, which may have decided otherwise by then.
+   */
+  async writeAsLeader(command: Command): Promise<CommandResult> {
+    requireWritable(this.#options.currentConfig());
+    return (await this.#propose(command, encodeCommand(command))) as CommandResult;
+  }
+
   #writeAt(leader: NodeId, data: Bytes): Promise<CommandResult> {
     const position = this.#options.raft.positionOfWrite(leader, data);
     const send = () => this.#sender.send(leader, data, writeTimeout, position?.term).then(fromWireResult);

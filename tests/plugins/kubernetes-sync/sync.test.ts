@@ -18,8 +18,8 @@ function setUp() {
   const watchers = new Map<string, (object: Json, isDeleted: boolean) => void>();
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   let cancel = new CancelSource();
-  const write = (command: Command) => pause(clock, 100, cancel).then(() => apply(command));
-  const server = { catalogReader: catalog, store: { write, now: () => clock.wall() } } as unknown as ServerContext;
+  const writeAsLeader = (command: Command) => pause(clock, 100, cancel).then(() => apply(command));
+  const server = { catalogReader: catalog, store: { writeAsLeader, now: () => clock.wall() } } as unknown as ServerContext;
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) } as unknown as InformerContext["logger"];
   async function lead(block: object = {}, { isApiAway = false } = {}): Promise<void> {
     cancel.abort();

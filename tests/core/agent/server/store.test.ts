@@ -53,7 +53,7 @@ class Follower {
       isSoleVoter: () => false,
       electionTimeLeft: () => 0,
       positionOfWrite: () => undefined,
-      propose: () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" })),
+      writeEncoded: () => Promise.reject(new AgentError("no-leader", { message: "No cluster leader" })),
       leader: () => this.leader,
       lastContact: () => (this.leader === undefined ? Number.POSITIVE_INFINITY : 12.5),
       whenApplied: (index: number) =>
@@ -279,6 +279,12 @@ describe("a write that reaches the leader through another server", () => {
 });
 
 describe("a follower's write", () => {
+  it("a write that a server has decided on as the leader is not passed on to its successor", async () => {
+    const follower = new Follower();
+    await assert.rejects(follower.store.writeAsLeader(barrier), { code: "no-leader" });
+    assert.deepEqual(follower.writes, []);
+  });
+
   it("a follower forwards a write to the leader and returns its result", async () => {
     const follower = new Follower();
     follower.responses = [{ kind: "took", effect: true }];
