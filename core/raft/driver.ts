@@ -480,7 +480,7 @@ export class RaftDriver {
 
   /** Decides what becomes of the proposals in the log when the role changes. */
   #settleProposals({ role, stepDown }: Extract<RaftEvent, { kind: "role" }>): void {
-    const hasSuccessor = stepDown === "higher-term" || stepDown === "disk-hangs";
+    const hasSuccessor = stepDown === "higher-term" || stepDown === "disk-hangs" || stepDown === "paused";
     if (hasSuccessor) this.#requests.awaitOutcomes();
     // New proposals must not queue behind those of an earlier term, whose indexes may be higher.
     else if (stepDown !== undefined || role === "leader") this.#requests.leadershipLost(this.writeFailure);

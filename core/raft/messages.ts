@@ -283,7 +283,7 @@ export type ProposalDropReason =
   /** The change would leave no voter, or names an unknown server. */
   | "change-refused";
 
-export type StepDownReason = "higher-term" | "no-majority" | "disk-hangs" | "write-failed" | "no-voter";
+export type StepDownReason = "higher-term" | "no-majority" | "disk-hangs" | "paused" | "write-failed" | "no-voter";
 
 export type RaftEvent =
   /** The role, the term or the leader changed. */

@@ -70,7 +70,7 @@ import {
   type SnapshotPoint,
 } from "./messages.ts";
 import { isNonFinalPiece } from "./pieces.ts";
-import { hasLostQuorumContact, leaseValid, requestRead, sendHeartbeats, sendReadIndexHeartbeats } from "./reads.ts";
+import { checkQuorumContact, leaseValid, requestRead, sendHeartbeats, sendReadIndexHeartbeats } from "./reads.ts";
 import { type RecoveryRecord, restoredMembership } from "./recovery.ts";
 import {
   onAppend,
@@ -525,11 +525,8 @@ export class RaftMachine implements Machine<RaftInput> {
       return;
     }
     onTransferTimeout(raft);
-    // A leader that hears no majority may have been replaced.
-    if (hasLostQuorumContact(raft)) {
-      raft.becomeFollower(raft.term, undefined, "no-majority");
-      return;
-    }
+    checkQuorumContact(raft);
+    if (raft.role !== "leader") return;
     if (raft.now >= raft.diskDeadline) onDiskDeadline(raft);
     if (raft.now >= raft.leadership.nextHeartbeat) sendHeartbeats(raft);
   }

@@ -26,6 +26,7 @@ import type { Heartbeat } from "./messages.ts";
 import type { Progress } from "./progress.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import type { Leadership, RaftState } from "./state.ts";
+import { beginTransfer } from "./transfer.ts";
 
 /** Heartbeat rounds that a leader sends per heartbeat timeout. */
 const roundsPerTimeout = 10;
@@ -145,24 +146,29 @@ function majorityContact(raft: RaftState): Millis {
 }
 
 /**
- * True when this leader must step down because no majority answers: another server may lead without
- * its knowing. But a leader whose own process was paused (a starved machine, a long computation)
- * has sent no heartbeats, so it first asks again. It does that only once in a while, because a
- * leader that is paused again and again slows down every write. A leader whose pauses began with
- * its term always asks: all servers are probably overloaded then, and each election would start the
- * time of all sessions again.
+ * Steps down if no majority answers, because another server may lead without this one's knowing.
+ * But a leader whose own process was paused (a starved machine, a long computation) has sent no
+ * heartbeats, so it first asks again.
+ *
+ * A leader that is paused again and again slows down every write, so it also hands over. One whose
+ * pauses began with its term stays: all servers are probably overloaded then, and each election
+ * would start the time of all sessions again.
  */
-export function hasLostQuorumContact(raft: RaftState): boolean {
+export function checkQuorumContact(raft: RaftState): void {
   const { leadership, now, timing } = raft;
-  if (leadership === undefined) return false;
+  if (leadership === undefined) return;
   const lastContact = majorityContact(raft);
-  if (now - Math.max(lastContact, leadership.pausedAt) <= timing.lease) return false;
+  if (now - Math.max(lastContact, leadership.pausedAt) <= timing.lease) return;
   const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
-  if (!wasPaused || lastContact <= leadership.pausedAt) return true;
+  if (!wasPaused || lastContact <= leadership.pausedAt) {
+    raft.becomeFollower(raft.term, undefined, "no-majority");
+    return;
+  }
+
   leadership.wasPausedEarly ||= now < leadership.electedAt + earlyTimeouts * timing.heartbeat;
-  if (!leadership.wasPausedEarly && now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat) return true;
+  const isRepeated = now < leadership.pausedAt + timeoutsBetweenPauses * timing.heartbeat;
   leadership.pausedAt = now;
-  return false;
+  if (isRepeated && !leadership.wasPausedEarly && leadership.transfer === undefined) beginTransfer(raft, undefined, "paused");
 }
 
 function advanceRound(raft: RaftState, leadership: Leadership): void {

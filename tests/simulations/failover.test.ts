@@ -184,6 +184,30 @@ describe("a leader that only pauses", () => {
     assert.equal(linesWith(cluster, "election won").length, 1);
   });
 
+  simulated("a leader that pauses again and again hands over, and fails no write", async (cluster) => {
+    const { world, leader, follower } = cluster;
+    await leader.agent.store.write({ kind: "restoreDiscard", id: "lengthens the timeout" });
+    await sleep(world, 30 * second);
+    for (let round = 0; round < 8 && currentLeader(cluster) === leader; round++) {
+      await sleep(world, 2 * second);
+      const write = sleep(world, 100).then(() => put(follower.agent, "k", "v"));
+      await pauseFor(world, leader, 3 * second);
+      await assertWithin(world, second, write);
+      await sleep(world, second);
+    }
+    assert.notEqual(currentLeader(cluster), leader);
+    assert.equal(linesWith(cluster, "this server is paused again and again, stepping down").length, 1);
+  });
+
+  for (const operation of ["removeRaftServer", "transferLeadership"] as const)
+    simulated(`${operation} waits at a follower that has not heard its leader for a moment`, async (cluster) => {
+      const { world, leader, follower, other } = cluster;
+      world.network.faults.cut = (from, to) => from === leader.host.address && to === follower.host.address;
+      await sleep(world, 1500);
+      void sleep(world, 500).then(() => Object.assign(world.network.faults, { cut: () => false }));
+      await follower.agent.cluster[operation]?.(other.agent.nodeId);
+    });
+
   simulated("five quiet minutes after a pause, a silent leader is replaced quickly again", async (cluster) => {
     const { world, datacenter } = cluster;
     await pauseFor(world, cluster.leader, 1500);

@@ -29,7 +29,10 @@ export interface ClusterOptions {
 }
 
 export function createServerClusterApi(options: ClusterOptions): InternalClusterApi {
-  const { nodeId, members, raft, datacenters, autopilot, calls } = options;
+  const { nodeId, members, raft, datacenters, store, autopilot, calls } = options;
+  const awaitLeader = async (): Promise<void> => {
+    if (raft.leader() === undefined) await store.fresh("default");
+  };
   return {
     ...gossipApi(members),
     leader() {
@@ -45,6 +48,7 @@ export function createServerClusterApi(options: ClusterOptions): InternalCluster
     raftServers: (where) => raftServers(options, where),
     async removeRaftServer(id, where = {}) {
       if (where.datacenter !== undefined) return datacenters.store(where.datacenter).call(removeServerCall(id), where);
+      await awaitLeader();
       // A leader that removes itself would not see the end of the removal, and there would be no
       // leader until the others notice. So another server leads first.
       if (id === nodeId) await raft.handOver();
@@ -52,6 +56,7 @@ export function createServerClusterApi(options: ClusterOptions): InternalCluster
     },
     async transferLeadership(id, where = {}) {
       if (where.datacenter !== undefined) return datacenters.store(where.datacenter).call(transferLeaderCall(id), where);
+      await awaitLeader();
       await (raft.isLeader() ? raft.transferLeadership(id) : calls.atLeader(transferLeaderCall(id), where.token));
     },
   };

@@ -356,7 +356,7 @@ describe("a group of Raft drivers", () => {
     await group.stopAll();
   });
 
-  it("an established Raft leader steps down after two pauses in quick succession", async () => {
+  it("an established Raft leader hands over after two pauses in quick succession", async () => {
     const group = await began();
     const { leader } = group;
     const { process } = group.members.get(leader.state().id) as Member;
@@ -368,6 +368,7 @@ describe("a group of Raft drivers", () => {
       // The next pause begins between two heartbeats, so no answer waits in a socket.
       await group.pass(250);
       assert.equal(leader.isLeader(), isKept);
+      assert.notEqual(leader.state().leader, undefined);
     }
     await group.stopAll();
   });

@@ -15,6 +15,7 @@ const stepDownLines: Readonly<Record<StepDownReason, readonly [level: "info" | "
   "higher-term": ["info", "another server has a higher term, stepping down"],
   "no-majority": ["warn", "failed to contact quorum of nodes, stepping down"],
   "disk-hangs": ["warn", "a write to the disk has not finished in time, stepping down"],
+  paused: ["warn", "this server is paused again and again, stepping down"],
   "write-failed": ["warn", "a write to the disk has failed, stepping down"],
   "no-voter": ["info", "this server is no longer a voter, stepping down"],
 };
