@@ -10,9 +10,10 @@
  *       │   │  ╲─┘    ╲
  *   min ┼───┘           ╲──────
  *
- * The leader chooses the timeout, and announces it in each heartbeat. A follower uses the maximum
- * for a leader that announces none, because that leader may send its heartbeats less often. A new
- * leader continues from the last timeout that it was told.
+ * The leader announces its timeout in each heartbeat. A follower uses that, or a longer one of its
+ * own if it alone has given up on a living leader, as on a slow link. It uses the maximum for a
+ * leader that announces none, because that leader may send its heartbeats less often. A new leader
+ * continues from the timeout that it had as a follower.
  *
  * Safety does not depend on any of this, as long as the minimum is longer than the read lease.
  */
@@ -41,9 +42,10 @@ export class AdaptiveTimeout {
     return Math.ceil(Math.max(this.min, shrunk));
   }
 
-  /** Sets the timeout to `value`, or to the nearest bound. */
-  set(now: Millis, value: Millis): void {
-    this.#value = Math.min(this.max, Math.max(this.min, value));
+  /** Raises the timeout to `value`, or to the maximum. Does nothing if it is longer already. */
+  raise(now: Millis, value: Millis): void {
+    if (value <= this.at(now)) return;
+    this.#value = Math.min(this.max, value);
     this.#setAt = now;
   }
 
@@ -53,7 +55,6 @@ export class AdaptiveTimeout {
    */
   onSilenceEnded(now: Millis, silence: Millis): void {
     const wasOutage = silence > 2 * this.max;
-    const needed = silenceFactor * silence;
-    if (!wasOutage && needed > this.at(now)) this.set(now, needed);
+    if (!wasOutage) this.raise(now, silenceFactor * silence);
   }
 }

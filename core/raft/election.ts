@@ -37,7 +37,7 @@ const reconnectSpreadsPerTimeout = 10;
 export function onLeaderContact(raft: RaftState, message: RaftMessage): void {
   const { adaptiveTimeout, now } = raft;
   if (adaptiveTimeout !== undefined && message.kind === "heartbeat" && message.timeout !== undefined) {
-    adaptiveTimeout.set(now, message.timeout);
+    adaptiveTimeout.raise(now, message.timeout);
     raft.announcedTimeout = adaptiveTimeout.at(now);
   }
 

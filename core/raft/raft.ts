@@ -218,14 +218,14 @@ export class RaftMachine implements Machine<RaftInput> {
         beginTransfer(raft, input.to, "higher-term");
         break;
       case "expectPauses":
-        raft.adaptiveTimeout?.set(now, raft.adaptiveTimeout.max);
+        raft.adaptiveTimeout?.raise(now, raft.adaptiveTimeout.max);
         break;
       case "bootstrap":
         this.#onBootstrap(input.configuration, input.term);
         break;
       case "peerGone":
         if (raft.lastLeader === input.peer) raft.lastLeader = undefined;
-        if (raft.leader === input.peer && raft.role === "follower") onLeaderGone(raft);
+        if (raft.leader === input.peer && raft.role !== "leader") onLeaderGone(raft);
         else raft.leadership?.progress.get(input.peer)?.forget();
         break;
       case "peerConnected":
@@ -539,7 +539,8 @@ export class RaftMachine implements Machine<RaftInput> {
     if (message.to !== raft.id || message.from === raft.id || message.term > termMax) return;
     const leads = message.kind === "append" || message.kind === "heartbeat" || message.kind === "snapshotChunk";
     if (raft.cannotWrite && !leads) return;
-    if (message.from === raft.lastLeader && raft.leader !== raft.lastLeader) onLastLeaderAlive(raft);
+    const followsSender = raft.role === "follower" && raft.leader === message.from;
+    if (message.from === raft.lastLeader && !followsSender) onLastLeaderAlive(raft);
     switch (message.kind) {
       case "preVote":
         onPreVote(raft, message);
@@ -607,7 +608,7 @@ export class RaftMachine implements Machine<RaftInput> {
       if (raft.role === "leader") raft.becomeFollower(term + 1, undefined);
       return false;
     }
-    if (term > raft.term || raft.leader !== leader) raft.becomeFollower(term, leader);
+    if (term > raft.term || raft.leader !== leader || raft.role !== "follower") raft.becomeFollower(term, leader);
     onLeaderContact(raft, message);
     return true;
   }

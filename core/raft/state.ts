@@ -167,7 +167,7 @@ export class RaftState {
   electionDeadline: Millis = Number.POSITIVE_INFINITY;
   /** Undefined if the heartbeat timeout is fixed. */
   readonly adaptiveTimeout: AdaptiveTimeout | undefined;
-  /** Follower: the timeout in its leader's last heartbeat, within this server's own bounds. */
+  /** Follower: the adaptive timeout as of the last heartbeat, if its leader announces one. */
   announcedTimeout: Millis | undefined = undefined;
   /** When this server last heard from a leader, or else when it started. */
   leaderContact: Millis;
@@ -343,10 +343,15 @@ export class RaftState {
     this.drawElectionDeadline();
   }
 
+  /**
+   * A server that asks before its longest heartbeat timeout has passed still names its leader,
+   * which the others may well hear. So its clients notice nothing unless a majority agrees.
+   */
   becomePreCandidate(): void {
-    this.isFirstRound = this.role === "follower" || this.now < this.lastLed + this.timing.heartbeat;
+    const isEarly = this.now < this.lastLed + this.timing.heartbeat;
+    this.isFirstRound = this.role === "follower" || isEarly;
     this.#dropLeadership();
-    this.#become("preCandidate", undefined);
+    this.#become("preCandidate", isEarly ? this.leader : undefined);
     this.votes.clear();
     this.drawElectionDeadline();
   }
@@ -416,7 +421,9 @@ export class RaftState {
     const isStoringVote = this.hardStateDurable < this.hardStateVersion;
     if (adaptiveTimeout === undefined || isStoringVote) return timing.election;
     const withoutLeader = this.now - this.lastLed;
-    return Math.min(timing.election, Math.max(adaptiveTimeout.min, withoutLeader));
+    const timeout = Math.min(timing.election, Math.max(adaptiveTimeout.min, withoutLeader));
+    // The next round forgets the leader, and must come no later than with a fixed timeout.
+    return this.leader === undefined ? timeout : Math.min(timeout, timing.heartbeat - withoutLeader / 2);
   }
 
   /** Appends an empty entry as the leader. */

@@ -140,7 +140,8 @@ describe("a follower that hears the leader, but is behind", () => {
   simulated("a default read at a server that is behind fails after rpc_hold_timeout", async (cluster) => {
     const { world, follower } = cluster;
     congest(cluster);
-    await sleep(world, 15 * second);
+    // The read must end before the link is given up and opened again, which interrupts heartbeats.
+    await sleep(world, 8 * second);
     const begun = world.now;
     await assert.rejects(get(follower.agent, "watched", "default"), { code: "no-leader", message: /it is behind the leader/ });
     assert.ok(world.now - begun < 7.1 * second, `${world.now - begun} ms`);
