@@ -50,6 +50,7 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
     clock: runtime.clock,
     crypto: runtime.crypto,
     compression: runtime.compression,
+    memory: runtime.memory,
     processes: runtime.processes,
     ownPluginNames: options?.plugins?.length ? async () => (await program()).plugins.map(({ name }) => name) : undefined,
     requireFeature: async (feature, subject) =>

@@ -1,4 +1,5 @@
 /** Reads the state inside an archive and verifies it, for a restore and for the command line. */
+
 import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
@@ -13,6 +14,7 @@ import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { type StoredRecord, visitRecords } from "./inspect.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
+import type { StateSize } from "./state-size.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */
 export type ArchiveSource = () => AsyncIterable<Bytes>;
@@ -105,22 +107,27 @@ export async function readAsCatalogSnapshot<Result>(
 
 /**
  * Applies the checks of a restore to every row, without a server. Throws what a restore would.
- * Returns the config entries that Consul 1.8 crashes on, as "KIND/NAME".
+ * Returns the config entries that Consul 1.8 crashes on, as "KIND/NAME". Adds the state to `size`.
  */
 export async function dryRunRestore(
   crypto: Crypto,
   archive: ArchiveSource,
   verified: VerifiedArchive,
   visit?: (row: Row) => void,
+  size?: StateSize,
 ): Promise<readonly string[]> {
   const entries: Row[] = [];
   const onRow = (row: Row): void => {
     visit?.(row);
+    size?.add(row);
     if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
   };
   await readAsCatalogSnapshot(crypto, archive, { ...verified, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
-    for await (const frame of frames) reader.push(frame);
+    for await (const frame of frames) {
+      reader.push(frame);
+      if (size !== undefined) size.snapshotBytes += frame.length;
+    }
     reader.finish();
   });
   const names = [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];

@@ -241,13 +241,17 @@ export class Catalog {
   get unsharedBytes(): { readonly indexes: number; readonly values: number } {
     const { nodes, services, checks, sessions, kv } = this.#tables;
     const rows = nodes.size + services.size + checks.size + sessions.size;
-    const indexes = rows * indexBytesOfRow + (kv.size + kv.tombstoneCount) * indexBytesOfKey + kv.nameLength;
-    return { indexes, values: kv.valueBytes + kv.nameLength };
+    return unsharedBytesOf({ rows, keys: kv.size + kv.tombstoneCount, nameLength: kv.nameLength, valueBytes: kv.valueBytes });
   }
 
   /** A rough size of a server's snapshot, with the restore that is under way. */
   get estimatedSnapshotBytes(): number {
-    return estimateSnapshotBytes(this.#tables) + (this.#restoring?.length ?? 0);
+    return estimateSnapshotBytes(this.#tables) + this.restoringBytes;
+  }
+
+  /** The bytes that have arrived of the restore that is under way. */
+  get restoringBytes(): number {
+    return this.#restoring?.length ?? 0;
   }
 
   /** A rough size of the records that locks consist of. */
@@ -526,4 +530,18 @@ function rowsOf(tables: () => Tables): RowLookup {
     preparedQuery: (id) => tables().preparedQueries.get(idKey(id)),
     intention: (id) => findIntention(tables(), id),
   };
+}
+
+export interface StateCounts {
+  /** Nodes, services, checks and sessions. */
+  readonly rows: number;
+  /** Keys and their tombstones. */
+  readonly keys: number;
+  readonly nameLength: number;
+  readonly valueBytes: number;
+}
+
+/** See {@link Catalog.unsharedBytes}. */
+export function unsharedBytesOf({ rows, keys, nameLength, valueBytes }: StateCounts): Catalog["unsharedBytes"] {
+  return { indexes: rows * indexBytesOfRow + keys * indexBytesOfKey + nameLength, values: valueBytes + nameLength };
 }

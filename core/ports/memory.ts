@@ -15,4 +15,9 @@ export interface Memory {
   used(): MemorySizes;
   /** Frees all garbage. Stops the thread for a time that grows with the heap. */
   collect(): void;
+  /**
+   * Frees only recent garbage, in a few milliseconds. Absent if the engine does that by itself even
+   * when the memory is nearly full.
+   */
+  collectYoung?(): void;
 }

@@ -15,6 +15,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { HttpClient, HttpServer } from "../../core/ports/http.ts";
+import type { Memory } from "../../core/ports/memory.ts";
 import type { Compression } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
@@ -33,6 +34,8 @@ export interface CliContext {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly compression: Compression;
+  /** For `consul migrate`, which assumes unlimited memory without it. */
+  readonly memory?: Pick<Memory, "limits"> | undefined;
   /** For commands that start other programs. Without it they fail with an error. */
   readonly processes?: ProcessRunner;
   /** For `consul console`, which fails with an error without it. */

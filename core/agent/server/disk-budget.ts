@@ -275,9 +275,14 @@ function missingToCompact(disk: DiskSpace, stateBytes: number): number {
   return Math.max(2 * stateBytes + logBytesMin - capacity, stateBytes + snapshotMarginBytes - spareOf(disk));
 }
 
-/** The same with a log as large as the state. A shorter one would need too many snapshots. */
+/** Two snapshots, and a log as large as the state. A shorter one would need too many snapshots. */
+export function capacityForState(stateBytes: number): number {
+  return 3 * stateBytes + logBytesMin;
+}
+
+/** The bytes that a disk lacks for a state of this size to grow. Negative: to spare. */
 function missingToGrow(disk: DiskSpace, stateBytes: number): number {
-  return Math.max(3 * stateBytes + logBytesMin - disk.freeBytes - disk.usedBytes, missingToCompact(disk, stateBytes));
+  return Math.max(capacityForState(stateBytes) - disk.freeBytes - disk.usedBytes, missingToCompact(disk, stateBytes));
 }
 
 /** Other commands that delete are small and grow nothing, which admits them as well. */

@@ -15,13 +15,16 @@
  * first entry of its log, so any majority of them elects a leader. That leader restores only a file
  * that a majority announces: a server that lagged behind may have accepted an outdated one.
  */
+
 import type { Archiver } from "../../archive/archive.ts";
 import { archiveBytesMax, readArchive } from "../../archive/format.ts";
+import { StateSize } from "../../archive/state-size.ts";
 import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { migrationSnapshotPath, termAfterMove } from "../../config/migration.ts";
+import { unlimitedMemory } from "../../limits/memory-shares.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { majority } from "../../raft/quorum.ts";
 import { type Bytes, toHex } from "../../types/bytes.ts";
@@ -34,6 +37,7 @@ import type { QueryCache } from "./blocking-queries.ts";
 import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
 import type { InitialRaftState, RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
+import { describeMemoryShortage, requirementsOf } from "./requirements.ts";
 
 /** How long the agents in the snapshot have to find the new servers. They try every 30 seconds. */
 const rejoinTimeout: Millis = 300_000;
@@ -41,7 +45,7 @@ const rejoinTimeout: Millis = 300_000;
 const digestLength = 12;
 
 export interface InitialRestoreOptions {
-  readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "name">;
+  readonly runtime: Pick<Runtime, "clock" | "crypto" | "compression" | "host" | "memory" | "name">;
   readonly config: Pick<AgentConfig, "restore" | "restorePartial" | "datacenter" | "dataDir">;
   readonly files: FileStore;
   readonly logger: Logger;
@@ -96,7 +100,11 @@ export class InitialRestore {
       if (isFirst) {
         const verified = await verifyArchive(runtime.crypto, archive);
         requireRestorable(verified, this.#isPrepared || config.restorePartial, "-restore-partial");
-        await dryRunRestore(runtime.crypto, archive, verified);
+        const size = new StateSize();
+        await dryRunRestore(runtime.crypto, archive, verified, undefined, size);
+        // This may be the recovery from a disaster, and a cluster that is full still serves reads.
+        const shortage = describeMemoryShortage(requirementsOf(size), runtime.memory?.limits() ?? unlimitedMemory);
+        if (shortage !== undefined) logger.log("warn", shortage, { file: this.#file });
         await markAsProconsul(files);
       }
       this.#digest = toHex(runtime.crypto.sha256().update(content).digest()).slice(0, digestLength);

@@ -7,11 +7,13 @@
  * live data. So a low figure is believed at once, and a high one only after a full collection.
  * Collections stop the thread, so they are forced only where the figure decides something.
  */
+
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { memoryShare, memoryShareBytes, processBytesMax, unlimitedMemory } from "../../limits/memory-shares.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -20,24 +22,20 @@ import { memoryUsageThresholds } from "../../types/thresholds.ts";
 import { BudgetLog, inMebibytes, limitRetention, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
-/** V8 gives up before its heap is full, when collections free too little. */
-const budgetOfHeap = 0.85;
-/** A restore holds the old state, the new one and the snapshot's bytes at once. */
-const budgetOfTotal = 1 / 3;
-/** A restore is given up at these shares of the runtime's limits. */
-const restoreShares: MemorySizes = { heap: 0.9, total: 0.75 };
-/** Some engines do not know the container's limit, and let garbage grow beyond it. */
-const garbageShare = 1.5;
+/** Garbage is collected at this share of the budget, because some engines know no limit. */
+const collectionShare = 1.5;
 /** The frozen states of slow readers may take this share beyond the budget. */
 const frozenShare = 0.5;
-/** The budget's shares for the KV history, for the change log, and for each half of the log. */
-const [pastShare, logShare] = [1 / 16, 1 / 6];
 /** A command is assumed to take at most so many times its size in memory, plus that of a row. */
 const [growthFactor, rowBytes] = [16, 1024];
 /** The writes between two measurements may take this share of the budget. */
 const stepShare = 0.02;
 /** Changes of ACL records may take this share of the budget while it is full. */
 const aclReserveShare = 0.1;
+/** From this share of the memory on, a restore collects its own garbage. */
+const restoreCollectionShare = 0.3;
+/** It then leaves at most this share to the old generation between full collections. */
+const promotedShare = 0.05;
 /** The time between collections, in multiples of the last one's duration. */
 const [urgentSpacing, idleSpacing] = [5, 100];
 const idleSpacingMin: Millis = 2000;
@@ -49,7 +47,6 @@ function mayShrink(command: Command): boolean {
   return command.kind !== "register" && command.kind !== "coordinates" && command.kind !== "barrier";
 }
 
-const unlimited: MemorySizes = { heap: Number.POSITIVE_INFINITY, total: Number.POSITIVE_INFINITY };
 const remedy = "Delete keys or deregister services, or give the servers more memory";
 
 export interface MemoryBudgetOptions {
@@ -81,8 +78,12 @@ export class MemoryBudget {
   /** The most by which changes of ACL records may have grown the data since it became full. */
   #aclGrown = 0;
   #mayHaveShrunk = false;
+  /** Whether the last collection left no memory to borrow. */
+  #isProcessFull = false;
   #collectedAt: Millis = Number.NEGATIVE_INFINITY;
   #collectionTook: Millis = 0;
+  /** The least memory that was in use since the last full collection. */
+  #collectedToBytes = 0;
   /** The last time at which the memory in use was low, or at which garbage was collected. */
   #knownAt: Millis;
   readonly #stateLog: BudgetLog;
@@ -90,9 +91,8 @@ export class MemoryBudget {
   /** Throws `config-invalid`. */
   constructor(options: MemoryBudgetOptions) {
     this.#options = options;
-    const { heap, total } = options.memory?.limits() ?? unlimited;
-    this.#limits = { heap, total };
-    this.#budget = { heap: heap * budgetOfHeap, total: total * budgetOfTotal };
+    this.#limits = options.memory?.limits() ?? unlimitedMemory;
+    this.#budget = memoryShare("data", this.#limits);
     this.#least = Math.min(this.#budget.heap, this.#budget.total);
     this.#knownAt = options.clock.monotonic();
     this.#stateLog = new BudgetLog(options, {
@@ -102,12 +102,13 @@ export class MemoryBudget {
     });
   }
 
+  /** For each half of the Raft log. */
   get logBytesMax(): number {
-    return Math.floor(this.#least * logShare);
+    return Math.floor(memoryShareBytes("raftLog", this.#limits) / 2);
   }
 
   limited(retention: Retention): Retention {
-    return limitRetention(retention, this.#least * pastShare);
+    return limitRetention(retention, memoryShareBytes("history", this.#limits));
   }
 
   /**
@@ -154,12 +155,29 @@ export class MemoryBudget {
   /** See `WatchMemory`. Only growth counts, so that an overfull server can still be backed up. */
   watchGrowth(): () => boolean {
     const before = shareOf(this.#live, this.#budget);
-    return () => shareOf(this.#live, this.#budget) >= Math.max(1, before) + frozenShare;
+    return () => {
+      const now = shareOf(this.#live, this.#budget);
+      return now >= Math.max(1, before) + frozenShare || (this.#isProcessFull && now >= before + stepShare);
+    };
   }
 
   /** Call this while a snapshot arrives for a restore. Throws `insufficient-memory`. */
   admitUpload(): void {
     if (this.#least !== Number.POSITIVE_INFINITY) this.#admitRestore();
+  }
+
+  /**
+   * Call this on every server after each few hundred KiB of a restore. When the process has 80 % of
+   * its memory, JavaScriptCore marks the whole heap for each few MiB of garbage, and a restore would
+   * spend most of its time on that. Collecting the young generation first prevents it.
+   */
+  onRestoreProgress(): void {
+    const { memory } = this.#options;
+    if (memory?.collectYoung === undefined || memory.used().total < this.#limits.total * restoreCollectionShare) return;
+    memory.collectYoung();
+    const used = memory.used().total;
+    this.#collectedToBytes = Math.min(this.#collectedToBytes, used);
+    if (used - this.#collectedToBytes >= this.#limits.total * promotedShare) this.#collect();
   }
 
   /** Call this once a second, on every server. */
@@ -196,12 +214,13 @@ export class MemoryBudget {
     const [share, live] = [shareOf(used, this.#budget), shareOf(this.#live, this.#budget)];
     if (share < warningShare || share <= live) {
       this.#live = used;
+      this.#isProcessFull &&= share >= warningShare;
       this.#grown = 0;
       return share;
     }
     const grown = this.#grown / this.#least;
     const mayHaveCrossed = live < fullShare && share >= fullShare && live + grown >= fullShare && grown >= stepShare;
-    if (!mayHaveCrossed && !(share >= garbageShare && share - live >= warningShare && this.#mayCollect())) return share;
+    if (!mayHaveCrossed && !(share >= collectionShare && share - live >= warningShare && this.#mayCollect())) return share;
     this.#collect();
     return shareOf(this.#live, this.#budget);
   }
@@ -217,7 +236,7 @@ export class MemoryBudget {
   }
 
   #admitRestore(): void {
-    const limits = { heap: this.#limits.heap * restoreShares.heap, total: this.#limits.total * restoreShares.total };
+    const limits = processBytesMax(this.#limits);
     const memory = this.#options.memory as Memory;
     if (shareOf(memory.used(), limits) < 1) return;
     this.#collect();
@@ -246,24 +265,21 @@ export class MemoryBudget {
     this.#collectionTook = this.#collectedAt - begun;
     this.#knownAt = this.#collectedAt;
     this.#live = this.#used();
+    const used = (memory as Memory).used();
+    this.#collectedToBytes = used.total;
+    this.#isProcessFull = shareOf(used, processBytesMax(this.#limits)) >= 1;
     this.#grown = 0;
     this.#mayHaveShrunk = false;
     this.#log();
   }
 
-  /**
-   * Counts twice what the reserve would not cover in a restore. The heap has little reserve, so
-   * that is its indexes. Of values there are four copies: two states, the uploaded file and its
-   * chunks.
-   */
   #used(): MemorySizes {
     const { memory, catalog, logBytes, connectionBytes } = this.#options;
     const { heap, total } = (memory as Memory).used();
-    const { indexes, values } = catalog.unsharedBytes;
     const withoutLog = Math.max(0, total - logBytes());
     // Connections are charged more than they use, and the excess must not hide the catalog.
     const data = Math.max(withoutLog - connectionBytes(), Math.min(withoutLog, catalog.estimatedSnapshotBytes));
-    return { heap: heap + indexes, total: data + values };
+    return countedSizes({ heap, total: data }, catalog.unsharedBytes);
   }
 
   /** The figures of the budget that is nearer to its end. */
@@ -278,6 +294,15 @@ export class MemoryBudget {
     const state = used / limit >= fullShare ? "full" : used / limit >= warningShare ? "low" : "ok";
     this.#stateLog.note(state, { used: inMebibytes(used), limit: inMebibytes(limit) });
   }
+}
+
+/**
+ * The sizes that count against the budget, for data that takes `live`. It counts twice what the
+ * reserve would not cover in a restore. The heap has little reserve, so that is its indexes. Of
+ * values there are four copies: two states, the uploaded file and its chunks.
+ */
+export function countedSizes(live: MemorySizes, { indexes, values }: Catalog["unsharedBytes"]): MemorySizes {
+  return { heap: live.heap + indexes, total: live.total + values };
 }
 
 function growthOf(bytes: number): number {

@@ -1,7 +1,10 @@
 /**
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
+
+import { requirementsOf } from "../../../core/agent/server/requirements.ts";
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
+import { StateSize } from "../../../core/archive/state-size.ts";
 import {
   dryRunRestore,
   formatDroppedRecords,
@@ -25,6 +28,7 @@ import { type Call, CommandError, defineCommand, orFail, printError, printLine, 
 import type { CliContext } from "../context.ts";
 import { switchFlag } from "../flags.ts";
 import { encodeEmptyLog } from "../migrate/bolt.ts";
+import { checkCapacity } from "../migrate/capacity.ts";
 import {
   configurationFlags,
   loadServerSettings,
@@ -47,6 +51,9 @@ const check = defineCommand({
 Reads a running cluster of Consul 1.8 to 1.21, and reports what will move to Proconsul, what will not, and what depends on Envoy.
 It fetches a snapshot, and tries the restore in its own memory. It writes no file, and changes nothing in the cluster.
 
+It also estimates the memory and the disk space that each server needs. It assumes that the servers have as much memory as this
+command, unless CONSUL_MEMORY_MIB names their limit.
+
 For a primary datacenter, it also names what the secondary ones would lose. With ACLs it needs a token with acl:write, agent:read
 and node:read. Exits with 0 if everything moves, with 2 if something does not or was not checked, and with 1 if the cluster
 cannot be read.`,
@@ -61,7 +68,8 @@ cannot be read.`,
     const archive = openArchive(await fetchSnapshot(api), compression);
     const verified = await orFail(failed, verifyArchive(crypto, archive));
     const inventory = new SnapshotInventory();
-    const restoreError = await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row)).then(
+    const size = new StateSize();
+    const restoreError = await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row), size).then(
       () => undefined,
       messageOf,
     );
@@ -69,7 +77,8 @@ cannot be read.`,
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const federation = await orFail(failed, readFederation(api, self, call.flags.datacenter));
     const { dropped = new Map(), virtualIps = 0 } = verified.summary ?? {};
-    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, federation });
+    const capacity = checkCapacity(context, requirementsOf(size));
+    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, federation, capacity });
     printLine(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },
@@ -130,8 +139,8 @@ const moveIn = defineCommand({
   usage: "consul migrate in -config-dir=DIR [options] FILE",
   description: `
 Prepares the data directory of a stopped server of Consul, so that Proconsul starts on it with the state of the snapshot in FILE.
-It checks that Proconsul can restore the snapshot, and that Consul's log has no later write. Then it renames the folder raft to
-raft.consul, and puts a new one in its place. The agent needs no further flag.
+It checks that Proconsul can restore the snapshot, that its data fits into the memory and on the disk, and that Consul's log has
+no later write. Then it renames the folder raft to raft.consul, and puts a new one in its place. The agent needs no further flag.
 
 ${moveRules}`,
   examples: [
@@ -144,6 +153,7 @@ ${moveRules}`,
     const { host, crypto, compression } = context;
     const settings = await loadServerSettings(call);
     const inventory = new SnapshotInventory();
+    const size = new StateSize();
     const content = await readSnapshotFile(context, fileArgument(call.args));
     const archive = openArchive(content, compression);
     const verified = await orFail("Error verifying snapshot", verifyArchive(crypto, archive));
@@ -152,7 +162,7 @@ ${moveRules}`,
       "Error verifying snapshot",
       (async () => {
         requireRestorable(verified, flags.partial, "-partial");
-        await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row));
+        await dryRunRestore(crypto, archive, verified, (row) => inventory.add(row), size);
       })(),
     );
     const { meta, summary } = verified;
@@ -167,7 +177,14 @@ ${moveRules}`,
       await put(migrationSnapshotPath, content);
       await put(consulStartBlockerFile.name, utf8(consulStartBlockerFile.text));
     };
-    return move(call, { to: "Proconsul", settings, snapshot: { content, meta, inventory }, fill });
+    const requirements = requirementsOf(size);
+    const { lines, shortage } = checkCapacity(context, requirements);
+    for (const line of lines) printLine(context, line);
+    // -force gives up writes, so it must not be the way around this check.
+    if (shortage !== undefined) throw new CommandError(`${shortage}. Nothing was changed`);
+    // The file stays in the directory.
+    const diskBytes = requirements.diskBytes + content.length;
+    return move(call, { to: "Proconsul", settings, snapshot: { content, meta, inventory }, diskBytes, fill });
   },
 });
 
@@ -241,7 +258,7 @@ async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> =
 
 async function move(
   call: Call<typeof moveFlags>,
-  what: Pick<MigrationOptions, "to" | "settings" | "snapshot" | "fill">,
+  what: Pick<MigrationOptions, "to" | "settings" | "snapshot" | "diskBytes" | "fill">,
 ): Promise<number> {
   const { context, flags } = call;
   const { "dry-run": isDryRun, force: isForced } = flags;

@@ -43,6 +43,8 @@ import type { SnapshotInventory } from "./report.ts";
 export interface MigrationOptions extends DirectoryOptions {
   readonly to: ConsulOrProconsul;
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory };
+  /** The disk space that the new program needs. Default: the size of the snapshot's state. */
+  readonly diskBytes?: number;
   /** Writes the files of the new folder `raft`. It may find those of an interrupted run. */
   readonly fill: (folder: string) => Promise<void>;
 }
@@ -153,9 +155,8 @@ async function checkMissedMove({ path, host, context }: DataDirectory, { to, sna
   return undefined;
 }
 
-async function checkSpace({ path, files, context }: DataDirectory, { to, snapshot }: MigrationOptions) {
-  // Proconsul keeps the file, and then writes its state to the log.
-  const needed = snapshot.meta.size + (to === "Proconsul" ? snapshot.content.length : 0) + spareBytesMin;
+async function checkSpace({ path, files, context }: DataDirectory, { snapshot, diskBytes }: MigrationOptions) {
+  const needed = (diskBytes ?? snapshot.meta.size) + spareBytesMin;
   const free = await files.freeBytes(path);
   if (free === undefined) printError(context, "Not checked: the free space of the disk, which cannot be measured here");
   if (free === undefined || free >= needed) return undefined;

@@ -1,9 +1,11 @@
 /** The report of `consul migrate check`. */
+
 import type { PolicyRecord } from "../../../core/catalog/model/acl-records.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { fieldsOf } from "../api/fields.ts";
+import type { Capacity } from "./capacity.ts";
 import { isBuiltInId, policyValue, tagsValue, type UserValue } from "./effects.ts";
 import { type Federation, lossesOfSecondaries } from "./federation.ts";
 
@@ -68,23 +70,22 @@ interface Findings {
   readonly self: ExactJson;
   readonly members: ExactJson;
   readonly federation: Federation;
+  readonly capacity: Capacity;
 }
 
 export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
-  const { inventory, dropped, restoreError, federation } = findings;
+  const { inventory, dropped, restoreError, federation, capacity } = findings;
   const notChecked = [...federation.notChecked, ...unseenAgents(findings)];
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
     return count === undefined || restoreError !== undefined ? [] : [`${name}: ${count}`];
   });
   const unsupported = unsupportedFeatures(findings);
-  const staying = [
-    ...(restoreError === undefined ? [] : [restoreError]),
-    ...[...dropped].map(([name, count]) => `${name}: ${count}`),
-  ];
+  const obstacle = restoreError ?? capacity.shortage;
+  const staying = [...(obstacle === undefined ? [] : [obstacle]), ...[...dropped].map(([name, count]) => `${name}: ${count}`)];
   const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
   const verdict =
-    restoreError !== undefined
+    obstacle !== undefined
       ? "This cluster cannot move until that is changed."
       : dropped.size > 0
         ? '"consul migrate in" refuses this snapshot without -partial, and "consul agent -restore" without -restore-partial.'
@@ -98,6 +99,7 @@ export function report(findings: Findings): { readonly lines: readonly string[];
     ...section("Datacenter", describeFederation(federation)),
     ...section("Agents", agentVersions(findings)),
     ...section("Will move", moving),
+    ...(restoreError === undefined ? section("Memory and disk", capacity.lines) : []),
     ...section("Will not move", [...staying, ...unsupported]),
     ...section("Depends on Envoy", envoy.length === 0 ? [] : [...envoy, advice]),
     ...(federation.role === "secondary" || federation.others.length === 0

@@ -266,7 +266,7 @@ describe("the checks of a server's identity and settings", () => {
       /Not checked: .*settings.*\nNot checked: .*datacenter.*\nNot checked: .*address/,
     );
     withFiles(dataDir, { "etc/a.json": JSON.stringify({ data_dir: dataDir, bind_addr: "127.9.0.1", bootstrap_expect: 3 }) });
-    assert.match((await consul(["migrate", "in", `-config-dir=${dataDir}/etc`, plain])).output, /^Checked .*\nPrepared/s);
+    assert.match((await consul(["migrate", "in", `-config-dir=${dataDir}/etc`, plain])).output, /^Each server needs .*\nChecked .*\nPrepared/s);
   });
 
   it("`consul migrate back` names the settings that Consul refuses", async () => {
@@ -279,6 +279,29 @@ describe("the checks of a server's identity and settings", () => {
     const dataFiles = async () => ({ ...createDataDirInspector(runtime), freeBytes: async () => 0 });
     const { output } = await consul(["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain], { context: { dataFiles } });
     assert.match(output, /0 MiB of free space.*Nothing was changed/);
+  });
+
+  it("`consul migrate in` needs the disk space below which a server refuses writes", async () => {
+    const dataFiles = async () => ({ ...createDataDirInspector(runtime), freeBytes: async () => 8 * 2 ** 20 });
+    const { output } = await consul(["migrate", "in", `-data-dir=${ofConsul()}`, plain], { context: { dataFiles } });
+    assert.match(output, /8 MiB of free space, and the move needs 12 MiB/);
+  });
+
+  it("`consul migrate in` refuses data that does not fit into the memory or the heap, even with -force", async () => {
+    for (const [limits, remedy] of [
+      [
+        { heap: Infinity, total: 64 * 2 ** 20 },
+        /about 71 MiB of memory, and with 64 MiB .* each server 86 MiB or more\. Nothing/,
+      ],
+      [{ heap: 32 * 2 ** 20, total: Infinity }, /of heap memory.*--max-old-space-size/],
+    ] as const) {
+      const dataDir = ofConsul();
+      const before = contentOf(dataDir);
+      const context = { memory: { limits: () => limits } };
+      const { code, output } = await consul(["migrate", "in", "-force", `-data-dir=${dataDir}`, plain], { context });
+      assert.match(output, remedy);
+      assert.deepEqual([code, contentOf(dataDir)], [1, before]);
+    }
   });
 
   it("`consul migrate back` replaces a log of Consul only if it is older than the snapshot", async () => {
@@ -548,7 +571,7 @@ describe("consul migrate save", () => {
 });
 
 describe("consul migrate check", () => {
-  async function check(file: string, config: object, leaderStatus = 200) {
+  async function check(file: string, config: object, leaderStatus = 200, total = 2 ** 30) {
     const responses = {
       self: { DebugConfig: { Datacenter: "dc1", PrimaryDatacenter: "dc1", ServerMode: true, ...config } },
       datacenters: ["dc1", "dc2"],
@@ -560,8 +583,22 @@ describe("consul migrate check", () => {
       const body = response === undefined ? readFileSync(file) : Buffer.from(JSON.stringify(response));
       return { status: name === "leader" ? leaderStatus : 200, headers: {}, body };
     };
-    return consul(["migrate", "check"], { context: { httpClient: { request } } });
+    return consul(["migrate", "check"], {
+      context: { httpClient: { request }, memory: { limits: () => ({ heap: Infinity, total }) } },
+    });
   }
+
+  it("`consul migrate check` reports what the data needs and what it assumed, and that too little memory stops a move", async () => {
+    const ample = await check(plain, {});
+    assert.match(
+      ample.output,
+      /needs about 71 MiB of memory, better 86 MiB, and 10 MiB of disk.*\n.*Assumed: .* 1024 MiB.*CONSUL_MEMORY_MIB/,
+    );
+    assert.doesNotMatch(ample.output, /cannot move/);
+    const scarce = await check(plain, {}, 200, 64 * 2 ** 20);
+    assert.match(scarce.output, /Will not move:\n {2}The data needs about 71 MiB.*This cluster cannot move/s);
+    assert.equal(scarce.code, 2);
+  });
 
   it("`consul migrate check` and `in -partial` name what secondaries lose, unless they run in a secondary", async () => {
     const file = recorded("all-kinds");

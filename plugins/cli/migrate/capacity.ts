@@ -1,0 +1,24 @@
+/** Whether the data of a move fits into the memory of a server. */
+import { unlimitedMemory } from "../../../core/limits/memory-shares.ts";
+import { inMebibytes } from "../../../core/agent/server/budget.ts";
+import { describeMemoryShortage, type ServerRequirements } from "../../../core/agent/server/requirements.ts";
+import type { CliContext } from "../context.ts";
+
+export interface Capacity {
+  /** What the data needs, and which memory was assumed. */
+  readonly lines: readonly string[];
+  /** Why the move must be refused, with the remedy. */
+  readonly shortage: string | undefined;
+}
+
+/** A command cannot see the limits of the servers, so it assumes that they equal its own. */
+export function checkCapacity({ memory }: CliContext, requirements: ServerRequirements): Capacity {
+  const { memoryMin, memoryAdvised, diskBytes } = requirements;
+  const limits = memory?.limits() ?? unlimitedMemory;
+  const assumed = Number.isFinite(limits.total) ? `${inMebibytes(limits.total)} of memory` : "unlimited memory";
+  const lines = [
+    `Each server needs about ${inMebibytes(memoryMin.total)} of memory, better ${inMebibytes(memoryAdvised.total)}, and ${inMebibytes(diskBytes)} of disk space.`,
+    `Assumed: the servers have ${assumed}, like this command. If they have another limit, run it with CONSUL_MEMORY_MIB set to that.`,
+  ];
+  return { lines, shortage: describeMemoryShortage(requirements, limits) };
+}
