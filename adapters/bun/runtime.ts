@@ -1,3 +1,4 @@
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
 import { processMemoryLimit } from "../node-api/memory.ts";
@@ -6,6 +7,7 @@ import { createDatagrams } from "./datagrams.ts";
 
 /** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */
 declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
+const jsc = lazyBuiltin<{ edenGC(): number }>("bun:jsc");
 
 /**
  * The runtime on Bun. Only datagrams and memory are its own; the other ports are node-api's, which
@@ -32,5 +34,6 @@ function createMemory(host: Host): Memory {
       return { heap: heapUsedBytes, total: heapUsedBytes };
     },
     collect: () => Bun.gc(true),
+    collectYoung: () => void jsc().edenGC(),
   };
 }

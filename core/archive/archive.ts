@@ -46,6 +46,8 @@ import { writeState } from "./write-state.ts";
 const savesMax = 3;
 /** An upload is kept in blocks of this size, whatever pieces it arrives in. */
 const uploadBlockBytes = 1024 * 1024;
+/** Reading so much of an archive leaves a few MiB of garbage. */
+const progressBytes = 256 * 1024;
 
 /**
  * Consul's text, followed by the reason. Without this error an empty file would look like a backup.
@@ -64,6 +66,8 @@ export interface ArchiverOptions {
   readonly crypto: Crypto;
   readonly logger: Logger;
   readonly watchMemory?: WatchMemory;
+  /** Called each time that a restore has read a further part of its archive. */
+  readonly onRestoreProgress?: () => void;
   /** Whether another datacenter runs Consul 1.9 or later, which copies intentions as entries. */
   readonly hasNewerConsulInWan?: () => boolean;
 }
@@ -144,7 +148,7 @@ export class Archiver {
   async restore(source: ArchiveSource, { partial, onlyIfNew = false }: ArchiveRestore): Promise<void> {
     if (this.#restoring !== undefined) throw anotherRestore();
     const { catalog, clock, logger, crypto } = this.#options;
-    const archive = () => piecesInTurns(clock, source());
+    const archive = () => this.#withProgress(piecesInTurns(clock, source()));
     const id = uuid(crypto);
     this.#restoring = id;
     try {
@@ -174,6 +178,17 @@ export class Archiver {
   onLeading(): void {
     const id = this.#options.catalog.restoringId;
     if (id !== undefined && id !== this.#restoring) this.#discard(id);
+  }
+
+  async *#withProgress(content: AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
+    let unreported = 0;
+    for await (const piece of content) {
+      yield piece;
+      unreported += piece.length;
+      if (unreported < progressBytes) continue;
+      unreported = 0;
+      this.#options.onRestoreProgress?.();
+    }
   }
 
   async #measure(state: AsyncIterable<Bytes>): Promise<{ readonly size: number; readonly sha256: Bytes }> {

@@ -374,8 +374,9 @@ export class RaftDriver {
   #takeDueSnapshot(): void {
     const { content, smallDisk } = this.#options;
     const disk = smallDisk?.();
+    const isDueInMemory = this.#snapshotDue && content?.postponesSnapshot?.(this.#machine.appliedBytes) !== true;
     const isDue =
-      this.#snapshotDue || (disk !== undefined && isSnapshotDueOnSmallDisk(this.#machine, disk, this.#snapshotFailedAt));
+      isDueInMemory || (disk !== undefined && isSnapshotDueOnSmallDisk(this.#machine, disk, this.#snapshotFailedAt));
     if (!isDue || content === undefined || content.midway?.() === true) return;
     // It would take the room that the log is waiting for.
     if (this.#machine.cannotWrite || !this.#machine.maySaveSnapshot || disk?.hasRoomForSnapshot === false) return;

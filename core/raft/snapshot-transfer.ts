@@ -68,6 +68,11 @@ export interface SnapshottableFsm {
    * snapshot can express. If left out, that never happens.
    */
   midway?(): boolean;
+  /**
+   * True if a snapshot that is due should wait, because it would free little memory. `appliedBytes`
+   * is the size of the applied entries that no snapshot covers.
+   */
+  postponesSnapshot?(appliedBytes: number): boolean;
 }
 
 /** The leader that offers a snapshot, and the term in which it last did. */

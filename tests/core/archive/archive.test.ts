@@ -37,6 +37,7 @@ class World {
   readonly snapshots: Archiver;
   /** Called before each write. It refuses the write by throwing. */
   allow: (command: Command) => void = () => {};
+  progressReports = 0;
   hasNewerConsulInWan = false;
   #index = 100;
   #ids = 0;
@@ -59,6 +60,7 @@ class World {
       clock: this.clock,
       crypto: { ...createCrypto(), randomBytes: (length) => new Uint8Array(length).fill(++this.#ids) },
       logger,
+      onRestoreProgress: () => this.progressReports++,
       hasNewerConsulInWan: () => this.hasNewerConsulInWan,
     });
   }
@@ -226,6 +228,13 @@ describe("snapshot save and restore", () => {
       assert.notDeepEqual([table, before], [table, []]);
       assert.deepEqual(after, before);
     }
+  });
+
+  it("snapshot restore reports its progress after each 256 KiB, in both passes over the archive", async () => {
+    const world = new World();
+    world.apply(set("a", "x".repeat(600_000)));
+    await world.restore(await world.archive());
+    assert.equal(world.progressReports, 4);
   });
 
   it("snapshot restore writes nothing to the Raft log for a corrupt archive", async () => {

@@ -178,3 +178,27 @@ describe("forwarding of large writes to the leader", () => {
     await assert.rejects(sender.send("leader", new Uint8Array(commandBytesMax + 1), 1000), { code: "too-large" });
   });
 });
+
+describe("snapshots that the state machine postpones", () => {
+  it("RaftDriver takes a due snapshot only when the state machine no longer postpones it", async () => {
+    const snapshots = new MemorySnapshotStore();
+    let isPostponed = true;
+    async function* capture() {
+      yield utf8("state");
+    }
+    const { driver } = await openSingle({
+      machine: { limits: { snapshotThreshold: 4 } },
+      driver: { snapshots, content: { postponesSnapshot: () => isPostponed, capture, restore: async () => {} } },
+    });
+    await settle();
+    const write = () => driver.proposeAll([{ type: entryCommand, data: utf8("x") }]);
+    for (let count = 0; count < 8; count++) await write();
+    await settle();
+    assert.equal(await snapshots.latest(), undefined);
+    isPostponed = false;
+    const { index } = await write();
+    await settle();
+    assert.equal((await snapshots.latest())?.index, index);
+    await driver.stop();
+  });
+});

@@ -40,6 +40,9 @@ export function decodeCommand(bytes: Bytes): Command {
   return decodeZeroCopy(bytes) as Command;
 }
 
+/** A restore postpones snapshots only until the other entries of the log take this much. */
+const writtenDuringRestoreBytesMax = 8 * 1024 * 1024;
+
 export interface StateMachineOptions {
   readonly catalog: Catalog;
   readonly clock: Clock;
@@ -138,6 +141,15 @@ export class StateMachine implements SnapshottableFsm {
 
   midway(): boolean {
     return this.#assembler.midway;
+  }
+
+  /**
+   * A restore keeps its chunks until it ends, and they share their memory with the log's entries.
+   * So a snapshot would free nothing, and only write the old state and all chunks once more.
+   */
+  postponesSnapshot(appliedBytes: number): boolean {
+    const { restoringBytes } = this.catalog;
+    return restoringBytes > 0 && appliedBytes - restoringBytes < writtenDuringRestoreBytesMax;
   }
 
   /** About the size that a snapshot would have now. It is exact just after one. */

@@ -57,6 +57,18 @@ describe("StateMachine", () => {
     assert.equal(state.midway(), false);
   });
 
+  it("StateMachine postpones snapshots during a restore, until other entries take 8 MiB of the log", () => {
+    const { state, catalog } = withKeys([]);
+    const [bytes = assert.fail()] = withKeys(["a"]).catalog.snapshot("operator");
+    assert.equal(state.postponesSnapshot(0), false);
+    catalog.apply(1, { kind: "restoreBegin", id: "r" });
+    catalog.apply(2, { kind: "restoreChunk", id: "r", at: 0, bytes });
+    const limit = bytes.length + 8 * 2 ** 20;
+    assert.deepEqual([state.postponesSnapshot(limit - 1), state.postponesSnapshot(limit)], [true, false]);
+    catalog.apply(3, { kind: "restoreDiscard", id: "r" });
+    assert.equal(state.postponesSnapshot(0), false);
+  });
+
   it("StateMachine.restore rejects a truncated snapshot and keeps the previous keys", async () => {
     const { state, catalog } = withKeys(["old"]);
     async function* truncated() {

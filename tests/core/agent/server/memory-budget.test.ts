@@ -24,7 +24,7 @@ const web = (status: string, output: string) =>
 
 /** A container of 300 MiB, of which the data may take 100. Sizes are in MiB. */
 function server() {
-  const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0 };
+  const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0, youngCollections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
   const cacheBudget = new CacheBudget({ clock: { monotonic: () => state.now } });
@@ -35,6 +35,7 @@ function server() {
       limits: () => ({ heap: Number.POSITIVE_INFINITY, total: 300 * mebibyte }),
       used: () => ({ heap: 0, total: (state.live + state.garbage + state.log + state.connections) * mebibyte + cache.bytes }),
       collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
+      collectYoung: () => state.youngCollections++,
     },
     clock: { monotonic: () => state.now },
     logger: { log: (level: string) => void levels.push(level) } as unknown as Logger,
@@ -62,6 +63,27 @@ describe("MemoryBudget", () => {
     const early = budget.watchGrowth();
     assert.deepEqual([lacksMemoryAt(140, early), lacksMemoryAt(160, early)], [false, true]);
     assert.equal(lacksMemoryAt(170, budget.watchGrowth()), false);
+  });
+
+  it("MemoryBudget ends a growing frozen state early if connections have taken the memory that it would borrow", () => {
+    const { state, budget, tickAfter } = server();
+    state.live = 80;
+    tickAfter(10_000);
+    const lacksMemory = budget.watchGrowth();
+    Object.assign(state, { connections: 75, log: 75 });
+    tickAfter(10_000);
+    assert.equal(lacksMemory(), false);
+    state.live = 90;
+    tickAfter(10_000);
+    assert.equal(lacksMemory(), true);
+  });
+
+  it("MemoryBudget collects young garbage during a restore only if memory is scarce, and all after each 5 % of growth", () => {
+    const { state, budget } = server();
+    for (state.live = 50; state.live < 90; state.live++) budget.onRestoreProgress();
+    assert.deepEqual([state.youngCollections, state.collections], [0, 0]);
+    for (; state.live < 150; state.live++) budget.onRestoreProgress();
+    assert.deepEqual([state.youngCollections, state.collections], [60, 4]);
   });
 
   it("MemoryBudget refuses an upload for a restore at three quarters of the memory", () => {
