@@ -1,14 +1,10 @@
 import type { Account, AccountOwner, ConnectionBudget } from "../../core/limits/connection-budget.ts";
+import { connectionSlots, descriptorsAssumed, descriptorsRemedy } from "../../core/limits/descriptors.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { memoryRemedy, unlimitedMemory } from "../../core/limits/memory-shares.ts";
+import type { Memory } from "../../core/ports/memory.ts";
 import type { ExhaustionRetrier } from "./resource-exhaustion.ts";
 
-/**
- * Assumed maximum number of file descriptors where the system does not report it. Node and Deno
- * raise the limit of the process as far as they may.
- */
-const descriptorsAssumed = 8192;
-/** Most descriptors that are kept back for the agent's own work. */
-const keptBackMax = 1024;
 /** The memory of a socket with one small request that waits. */
 const connectionBytes = 16 * 1024;
 
@@ -23,6 +19,9 @@ export class ConnectionAdmission {
   readonly #resourceExhaustion: Pick<ExhaustionRetrier, "log">;
   /** Throws `config-invalid`, so a listener calls it before it accepts connections. */
   readonly budget: () => ConnectionBudget;
+  readonly #memory: Pick<Memory, "limits"> | undefined;
+  /** Reading the limits takes too long to do it for each refusal. */
+  #memoryRefusal: string | undefined;
   #semaphore: FairSemaphore | undefined;
   #slotsMax: number | undefined;
 
@@ -30,7 +29,9 @@ export class ConnectionAdmission {
     descriptorsMax: () => number | undefined,
     resourceExhaustion: Pick<ExhaustionRetrier, "log">,
     budget: () => ConnectionBudget,
+    memory?: Pick<Memory, "limits">,
   ) {
+    this.#memory = memory;
     this.budget = budget;
     this.#descriptorsMax = descriptorsMax;
     this.#resourceExhaustion = resourceExhaustion;
@@ -43,11 +44,13 @@ export class ConnectionAdmission {
   take(client: string): boolean {
     this.#semaphore ??= new FairSemaphore(this.slotsMax);
     if (this.#semaphore.take(client)) return true;
-    this.#resourceExhaustion.log(
-      "Closing connections, because too few file descriptors are left for their client. A higher limit may help (ulimit -n)",
-      { client },
-    );
+    this.logLackOfDescriptors(client);
     return false;
+  }
+
+  logLackOfDescriptors(client: string): void {
+    const message = `Closing connections, because too few file descriptors are left for their client. ${descriptorsRemedy}`;
+    this.#resourceExhaustion.log(message, { client });
   }
 
   /** Like `take`, but closes a connection of a larger peer without a credential to get its slot. */
@@ -61,20 +64,27 @@ export class ConnectionAdmission {
     this.#semaphore?.leave(client);
   }
 
-  /** Undefined: the connection must be closed at once. Otherwise `close` must follow. */
-  openAccount({ port, host, evict }: AccountOwner): Account | undefined {
-    const log = (): void =>
-      this.#resourceExhaustion.log(
-        "Closing connections, because too little memory is left for their client. A higher memory limit may help",
-        { client: host, port },
-      );
-    const evictAndLog = (): void => {
-      log();
-      evict();
+  /**
+   * Undefined: the connection must be closed at once. Otherwise `close` must follow. `setting`
+   * names the key from which `configuredBytes` follows.
+   */
+  openAccount(owner: AccountOwner, setting?: string): Account | undefined {
+    const fields = { client: owner.host, port: owner.port };
+    const onRefused: AccountOwner["onRefused"] = (limit) =>
+      this.#resourceExhaustion.log(limit === "memory" ? this.#describeLackOfMemory() : describeUnverifiedLimit(setting), fields);
+    const evict = (): void => {
+      onRefused("memory");
+      owner.evict();
     };
-    const account = this.budget().open({ port, host, evict: evictAndLog }, connectionBytes);
-    if (account === undefined) log();
-    return account;
+    return this.budget().open({ ...owner, evict, onRefused }, connectionBytes);
+  }
+
+  #describeLackOfMemory(): string {
+    if (this.#memoryRefusal === undefined) {
+      const remedy = memoryRemedy("connections", this.#memory?.limits() ?? unlimitedMemory);
+      this.#memoryRefusal = `Refusing connections and requests, because too little memory is left for their client. ${remedy}`;
+    }
+    return this.#memoryRefusal;
   }
 
   get descriptorsMax(): number {
@@ -82,11 +92,12 @@ export class ConnectionAdmission {
   }
 
   get slotsMax(): number {
-    this.#slotsMax ??= slotsOf(this.descriptorsMax);
+    this.#slotsMax ??= connectionSlots(this.descriptorsMax);
     return this.#slotsMax;
   }
 }
 
-function slotsOf(descriptors: number): number {
-  return descriptors - Math.min(Math.ceil(descriptors / 3), keptBackMax);
+function describeUnverifiedLimit(setting: string | undefined): string {
+  const remedy = setting === undefined ? "No setting raises this limit" : `Send an ACL token, or raise ${setting}`;
+  return `Refusing connections and requests, because too little memory is left for a client without a credential. ${remedy}`;
 }

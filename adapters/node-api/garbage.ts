@@ -1,12 +1,11 @@
 import type { DemandListener } from "../../core/limits/connection-budget.ts";
+import { memoryShareBytes } from "../../core/limits/memory-shares.ts";
 import type { Memory } from "../../core/ports/memory.ts";
 
 /** The memory in use is measured whenever the connections have asked for so much. */
 const demandBetweenMeasurements = 4 * 1024 * 1024;
 /** While the connections have room, nothing is collected below this share of the limit. */
 const usedShareMax = 0.4;
-/** Garbage may take this share of the limit. */
-const garbageShare = 1 / 8;
 /** Under a high limit, peers beyond their share may leave this much, or half of the live data. */
 const floodGarbageBytes = 64 * 1024 * 1024;
 /** Charges are estimates from above, so they stand for less garbage. */
@@ -18,14 +17,15 @@ const demandPerGarbage = 2;
  * connections could still get the process killed.
  */
 export function garbageLimiter(memory: Memory): DemandListener {
-  const limit = memory.limits().total;
+  const limits = memory.limits();
+  const garbageMax = memoryShareBytes("garbage", limits);
   let [demand, uncollected, live, wasFull] = [0, 0, 0, false];
   return (length, isFull) => {
     demand += length;
     wasFull ||= isFull;
     if (demand < demandBetweenMeasurements) return;
-    const floodMax = Math.min(limit * garbageShare, Math.max(floodGarbageBytes, live / 2));
-    const usedMax = wasFull ? live + floodMax : Math.max(limit * usedShareMax, live + limit * garbageShare);
+    const floodMax = Math.min(garbageMax, Math.max(floodGarbageBytes, live / 2));
+    const usedMax = wasFull ? live + floodMax : Math.max(limits.total * usedShareMax, live + garbageMax);
     uncollected += demand;
     // The engine's figure lags, and lacks what the runtime keeps for streams that have ended.
     const isOverdue = wasFull && uncollected > demandPerGarbage * floodMax;

@@ -1,8 +1,9 @@
 import type { Server, Socket } from "node:net";
 import type { ConnectionAccount } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { SharedTurns } from "../../core/limits/turns.ts";
-import { capSlotsByDescriptors } from "../../core/limits/unauthenticated.ts";
+import { unauthenticatedSlotsOf } from "../../core/limits/unauthenticated.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import type { Http2 } from "../../core/ports/http2.ts";
@@ -57,8 +58,8 @@ export const timeoutSweepInterval: Millis = 500;
 export const streamsPerConnectionMax = 1000;
 /** No more fits into the frames of one request, unless its headers repeat each other. */
 const streamHeaderBytesMax = 256 * 1024;
-/** Of all connections of HTTP/2. A single client can have at most half. Beyond that comes a 429. */
-const streamsMax = 65_536;
+/** The most that a connection is charged besides the content of its request: TLS and HTTP/2. */
+const connectionBytesMax = 192 * 1024;
 
 /**
  * Most connections beyond a client's limit that get a handshake, only to be told so. A single
@@ -90,23 +91,22 @@ export function createHttpServer(
   admission: ConnectionAdmission,
   open: OpenListener = openListener,
 ): HttpServer {
-  const clients = new PerIpLimiter(admission);
+  const refusals = new RefusalLog(clock, logger);
+  const clients = new PerIpLimiter(admission, refusals);
   const turns = new SharedTurns(clock);
   const queue = new RequestQueue(clock);
   const http2 = createHttp2(clock);
-  const streams = new FairSemaphore(streamsMax);
   return {
     async serve(options) {
       admission.budget();
-      const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax);
-      const rejections = new FairSemaphore(capSlotsByDescriptors(admission.descriptorsMax, rejectionsMax));
+      const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax, refusals);
+      const rejections = new FairSemaphore(Math.min(rejectionsMax, unauthenticatedSlotsOf(admission.descriptorsMax)));
       const connections = new Connections(clock, options, logger, {
         admission,
         clients,
         turns,
         queue,
         http2,
-        streams,
         handshakes,
         rejections,
       });
@@ -137,7 +137,6 @@ interface Resources {
   readonly turns: SharedTurns;
   readonly queue: RequestQueue;
   readonly http2: Http2;
-  readonly streams: FairSemaphore;
   readonly handshakes: HttpsHandshakes;
   readonly rejections: FairSemaphore;
 }
@@ -202,14 +201,18 @@ class Connections implements SharedServerContext {
     socket.setKeepAlive(true, keepAliveDelay);
     const { tls, at, limits } = this.#options;
     const port = "path" in at ? at.path : String(socket.localPort);
-    const account = this.#resources.admission.openAccount({ port, host: from.host, evict: () => this.#evict(socket) });
+    const connectionsMax = limits.connectionsPerClientMax();
+    // A body is charged up to twice its size.
+    const configuredBytes = connectionsMax * (connectionBytesMax + 2 * (limits.requestBytesMax ?? 0));
+    const owner = { port, host: from.host, configuredBytes, evict: () => this.#evict(socket) };
+    const account = this.#resources.admission.openAccount(owner, "limits.http_max_conns_per_client");
     if (account === undefined) {
       if (tls === undefined) socket.end(tooManyConnections, () => socket.destroy());
       else socket.destroy();
       return;
     }
     socket.once("close", () => account.close());
-    const client = this.#resources.clients.admit(from, account, limits.connectionsPerClientMax());
+    const client = this.#resources.clients.admit(from, account, connectionsMax);
     if (tls !== undefined)
       void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
     else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());
@@ -278,7 +281,7 @@ class Connections implements SharedServerContext {
   }
 
   async #serveStreams(socket: Socket, client: AdmittedClient): Promise<void> {
-    const { http2, streams } = this.#resources;
+    const { http2 } = this.#resources;
     const { host } = client.address;
     let activeRequests = 0;
     const session = http2.serve(new SocketStream(socket, { account: client.account }), {
@@ -290,14 +293,12 @@ class Connections implements SharedServerContext {
         const exchange = new Exchange(this, stream, client);
         // Every stream ends, whereas a handler may ignore its cancellation.
         stream.cancel.addEventListener("abort", this.#track(exchange));
-        const hasSlot = streams.take(host);
         activeRequests++;
         try {
-          await (hasSlot ? exchange.run() : exchange.refuse({ status: 429, body: tooManyRequestsText }));
+          await exchange.run();
         } finally {
           activeRequests--;
           connection.since = this.#now;
-          if (hasSlot) streams.leave(host);
           if (exchange.closesConnection) session.close();
         }
       },
@@ -395,7 +396,6 @@ function allowance(waitsFor: TimeoutTarget["waitsFor"]): Millis {
   }
 }
 
-const tooManyRequestsText = "Your IP is issuing too many concurrent requests, please rate limit your calls\n";
 const tooManyText = "Your IP is issuing too many concurrent connections, please rate limit your calls\n";
 /**
  * Later versions of Consul send this on a connection beyond the limit, whatever the client says.

@@ -1,13 +1,15 @@
 import type { Socket } from "node:net";
 import type { ConnectionAccount } from "../../core/limits/connection-budget.ts";
+import { descriptorsRemedy } from "../../core/limits/descriptors.ts";
 import { meteredHandshake } from "../../core/limits/metered-handshake.ts";
+import type { RefusalLog } from "../../core/limits/refusal-log.ts";
 import {
-  capSlotsByDescriptors,
   handshakeCost,
   publicListenerCpuShare,
   TimeBudget,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
+  unauthenticatedSlotsOf,
 } from "../../core/limits/unauthenticated.ts";
 import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
@@ -20,9 +22,6 @@ const handshakeRecord = 22;
 /** Go's answer. Scripts look for its text. */
 const plainHttpResponse = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
-/** Connections whose handshake has not ended. */
-const handshakesMax = 4096;
-
 /** Browsers refuse HTTP/2 over a cipher suite with CBC (RFC 9113, 9.2.2). */
 function protocolsOf({ cipherSuites = [] }: TlsOptions): readonly string[] {
   return cipherSuites.length > 0 && cipherSuites.every((suite) => suite.includes("_CBC_")) ? ["http/1.1"] : ["h2", "http/1.1"];
@@ -34,10 +33,12 @@ export class HttpsHandshakes {
   readonly #slots: UnauthenticatedSlots;
   /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
   readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
+  readonly #refusals: RefusalLog;
 
-  constructor(clock: Clock, descriptorsMax: number) {
+  constructor(clock: Clock, descriptorsMax: number, refusals: RefusalLog) {
     this.#clock = clock;
-    this.#slots = new UnauthenticatedSlots(capSlotsByDescriptors(descriptorsMax, handshakesMax));
+    this.#refusals = refusals;
+    this.#slots = new UnauthenticatedSlots(unauthenticatedSlotsOf(descriptorsMax));
     this.#time = {
       verified: new TimeBudget(clock, unauthenticatedCpuShare),
       public: new TimeBudget(clock, publicListenerCpuShare),
@@ -50,7 +51,12 @@ export class HttpsHandshakes {
     const stream = new SocketStream(socket, { account });
     const { host } = stream.remote;
     const timer = pauseAwareClock(clock).after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
-    const leave = this.#slots.take(host, () => stream.abort(new Error("too many handshakes are under way")));
+    const leave = this.#slots.take(host, () => {
+      this.#refusals.log(`Closing HTTPS connections, because too many handshakes are under way. ${descriptorsRemedy}`, {
+        client: host,
+      });
+      stream.abort(new Error("too many handshakes are under way"));
+    });
     try {
       const first = await stream.read();
       if (first === undefined) throw new Error("EOF");

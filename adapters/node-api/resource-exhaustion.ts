@@ -1,3 +1,4 @@
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -11,8 +12,6 @@ const firstPause: Millis = 10;
 const longestPause: Millis = 500;
 /** Most time that something waits for resource exhaustion to pass. */
 const retryTimeout: Millis = 60_000;
-/** At most this often, the same kind of exhaustion is logged. */
-const logInterval: Millis = 60_000;
 
 /** Most time that a call waits for another program to close a file. */
 const sharingTimeout: Millis = 5000;
@@ -32,13 +31,11 @@ export function isOutOfFileDescriptors(): boolean {
 /** Waits for resource exhaustion to pass. */
 export class ExhaustionRetrier {
   readonly #clock: Clock;
-  readonly #logger: Pick<Logger, "log">;
-  /** When each message was last logged. */
-  readonly #loggedAt = new Map<string, Millis>();
+  readonly #refusals: RefusalLog;
 
   constructor(clock: Clock, logger: Pick<Logger, "log">) {
     this.#clock = clock;
-    this.#logger = logger;
+    this.#refusals = new RefusalLog(clock, logger);
   }
 
   /**
@@ -75,9 +72,6 @@ export class ExhaustionRetrier {
 
   /** Logs a message, unless it was logged within the last minute. */
   log(message: string, fields: Readonly<Record<string, unknown>>): void {
-    const now = this.#clock.monotonic();
-    if (now < (this.#loggedAt.get(message) ?? Number.NEGATIVE_INFINITY) + logInterval) return;
-    this.#loggedAt.set(message, now);
-    this.#logger.log("warn", message, fields);
+    this.#refusals.log(message, fields);
   }
 }

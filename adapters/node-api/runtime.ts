@@ -5,9 +5,11 @@
  * Nothing is loaded before it is first used, so that `consul members` does not pay for datagrams,
  * TLS and child processes.
  */
+
 import type { DnsResolver } from "../../core/dns/names.ts";
 import { proxyFromEnvironment } from "../../core/go/http-proxy.ts";
-import { ConnectionBudget, connectionBytesMax } from "../../core/limits/connection-budget.ts";
+import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
+import { memoryShareBytes } from "../../core/limits/memory-shares.ts";
 import type { Certificates } from "../../core/ports/certificates.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
@@ -131,7 +133,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
         options.timeout,
       ),
   };
-  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion, () => budgetOf(memory));
+  const admission = new ConnectionAdmission(host.fileDescriptorsMax, resourceExhaustion, () => budgetOf(memory), memory);
   const listeners = parts.createListeners?.(clock);
   let known: DnsResolver | undefined;
   const names = (): DnsResolver => {
@@ -174,7 +176,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
 }
 
 function budgetOf(memory: Memory): ConnectionBudget {
-  threadBudget ??= new ConnectionBudget(connectionBytesMax(memory.limits()), garbageLimiter(memory));
+  threadBudget ??= new ConnectionBudget(memoryShareBytes("connections", memory.limits()), garbageLimiter(memory));
   return threadBudget;
 }
 

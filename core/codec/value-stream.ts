@@ -43,6 +43,8 @@ const decodedAtOnceBytesMax = 1024 * 1024;
  * the bytes arrive.
  */
 export class ValueReader {
+  /** Called with the length of each chunk that arrives. If it throws, so does the reading. */
+  onChunk: ((length: number) => void) | undefined = undefined;
   readonly #source: ByteSource;
   #buffer: Bytes = emptyBytes;
   /** Unread bytes are #buffer[#start, #end). Bytes before #end are never written again. */
@@ -219,6 +221,7 @@ export class ValueReader {
   /** False at the end of the source. */
   #add(chunk: Bytes | undefined): boolean {
     if (chunk === undefined) return false;
+    this.onChunk?.(chunk.length);
     const held = this.#end - this.#start;
     if (held === 0) {
       // The view is a plain one, because `slice` of Node's buffers does not copy.
@@ -257,6 +260,13 @@ export class ValueReader {
     }
     return part;
   }
+}
+
+/** The memory that the first `count` values in `bytes` will take when they are decoded. */
+export function decodedSizeOf(bytes: Bytes, count: number): number {
+  const scan = new Scan(0, count);
+  scan.advance(bytes, bytes.length);
+  return scan.decodedBytes + bytes.length;
 }
 
 /** Finds the end of a value without decoding it. Can continue where it stopped. */

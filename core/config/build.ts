@@ -205,6 +205,7 @@ function http(values: Values) {
       allowWriteHttpFrom: writers,
       allowedHosts: allowList(values, "http_config.allowed_hosts", /^(\*\.)?[\w-]+(\.[\w-]+)*$/, "consul.example.com"),
       allowedOrigins: allowList(values, "http_config.allowed_origins", /^[a-z][\w+.-]*:\/\/[^\s/*]+$/, "https://example.com"),
+      maxHeaderBytes: values.number("http_config.max_header_bytes"),
       responseHeaders: values.map("http_config.response_headers"),
       useCache: values.flag("http_config.use_cache"),
       unprintableCharFilter: !values.flag("disable_http_unprintable_char_filter"),

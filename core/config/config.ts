@@ -87,6 +87,8 @@ export interface AgentConfig {
     readonly allowedHosts: readonly string[];
     /** Origins whose pages may change something, in lower case, or "*". */
     readonly allowedOrigins: readonly string[];
+    /** 0 or less means the default. */
+    readonly maxHeaderBytes: number;
     readonly responseHeaders: StringMap;
     readonly useCache: boolean;
     readonly unprintableCharFilter: boolean;

@@ -5,7 +5,9 @@
 
 import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { goQuote } from "../go/text.ts";
+import { descriptorsForClient, descriptorsRemedy } from "../limits/descriptors.ts";
 import type { Host } from "../ports/host.ts";
+import { commandBytesMax } from "../raft/pieces.ts";
 import { fromBase64 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import { isPrimaryDatacenter } from "./acl.ts";
@@ -63,6 +65,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   checkAutopilot(config);
   checkBootstrap(config, warnings);
   checkLimits(config, options.host);
+  warnAboutUnreachableLimits(config, options.host, warnings);
   const meta = validateMetadata(config.nodeMeta);
   refuseUnless(meta === undefined, `node_meta invalid: ${meta}`);
   const key = fromBase64(config.encrypt);
@@ -225,6 +228,31 @@ function checkLimits(config: AgentConfig, host: Pick<Host, "fileDescriptorsMax">
     needed <= available,
     `system allows a max of ${available} file descriptors, but limits.http_max_conns_per_client: ${connections} needs at least ${needed}`,
   );
+}
+
+/** Names the limits that are set higher than the agent can go. */
+function warnAboutUnreachableLimits(
+  { limits, server }: AgentConfig,
+  host: Pick<Host, "fileDescriptorsMax">,
+  warnings: string[],
+): void {
+  const available = host.fileDescriptorsMax() ?? Number.POSITIVE_INFINITY;
+  const connections = {
+    "limits.http_max_conns_per_client": limits.httpMaxConnsPerClient,
+    "limits.rpc_max_conns_per_client": server ? limits.rpcMaxConnsPerClient : 0,
+  };
+  for (const [key, count] of Object.entries(connections)) {
+    const needed = descriptorsForClient(count);
+    if (needed > available)
+      warnings.push(
+        `${key} is ${count}, but one client gets so many connections only with ${needed} file descriptors, and the system allows ${available}. ${descriptorsRemedy}`,
+      );
+  }
+
+  const sizes = { "limits.kv_max_value_size": limits.kvMaxValueSize, "limits.txn_max_req_len": limits.txnMaxReqLen };
+  for (const [key, bytes] of Object.entries(sizes))
+    if (bytes > commandBytesMax)
+      warnings.push(`${key} is ${bytes}, but servers refuse a write of more than ${commandBytesMax} bytes`);
 }
 
 /**

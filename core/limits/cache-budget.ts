@@ -1,10 +1,11 @@
 /** One limit for the memory of all caches of an agent, and of the other agents on its heap. */
+
 import type { Millis } from "../types/ids.ts";
+import { memoryShareBytes } from "./memory-shares.ts";
 
 type Clock = { monotonic(): Millis };
 type Memory = { limits(): { readonly heap: number; readonly total: number } };
 
-const [shareOfHeap, shareOfTotal] = [1 / 4, 1 / 8];
 /** Pinned entries cannot take this share, so that one large response does not evict all tokens. */
 const reservedShare = 1 / 4;
 const running = new WeakMap<Memory, Set<CacheBudget>>();
@@ -20,8 +21,7 @@ export class CacheBudget {
 
   /** Without `memory`, there is no limit. Throws `config-invalid`. */
   constructor({ clock, memory }: { readonly clock: Clock; readonly memory?: Memory | undefined }) {
-    const limits = memory?.limits();
-    this.bytesMax = limits ? Math.min(limits.heap * shareOfHeap, limits.total * shareOfTotal) : Number.POSITIVE_INFINITY;
+    this.bytesMax = memoryShareBytes("caches", memory?.limits());
     this.#clock = clock;
     this.#group = (memory && running.get(memory)) ?? new Set();
     if (memory !== undefined) running.set(memory, this.#group);

@@ -15,10 +15,10 @@
 import type { Bytes } from "../types/bytes.ts";
 import { networksOf } from "./client-network.ts";
 
-const [shareOfHeap, shareOfTotal] = [1 / 3, 1 / 4];
 /** One address leaves room, so that others can come and go without closing its connections. */
 const addressShare = 3 / 4;
-const addressBytesMax = 256 * 1024 * 1024;
+/** An unverified address gets no more than this, unless the settings of its listener need more. */
+const unverifiedBytesDefault = 256 * 1024 * 1024;
 /** Verified peers give way only if they hold so many times as much as all the others. */
 const verifiedWeight = 4;
 /**
@@ -73,16 +73,16 @@ export const unlimitedAccount: ConnectionAccount = {
   onClose() {},
 };
 
-export function connectionBytesMax(limits: { readonly heap: number; readonly total: number }): number {
-  return Math.min(limits.heap * shareOfHeap, limits.total * shareOfTotal);
-}
-
 export interface AccountOwner {
   /** Names the listener. */
   readonly port: string;
   readonly host: string;
   /** Must close the connection. Its account is closed already. */
   readonly evict: () => void;
+  /** The memory that the listener's settings allow one address, if they say anything about it. */
+  readonly configuredBytes?: number;
+  /** Called when memory is refused: for lack of it, or by the limit for an unverified address. */
+  readonly onRefused?: (limit: "memory" | "unverified") => void;
 }
 
 /** Hears of each request for memory, with the `length` that will become garbage. */
@@ -100,6 +100,11 @@ export class ConnectionBudget {
 
   get bytes(): number {
     return this.#root.bytes;
+  }
+
+  /** Reports memory outside this budget that will become garbage, such as a server's response. */
+  noteGarbage(length: number): void {
+    this.#onDemand(length, false);
   }
 
   /** Takes `length` for a new connection. Undefined without room; else `close` must follow. */
@@ -199,16 +204,26 @@ export class Account implements ConnectionAccount {
 
   #makeRoom(length: number, isAllocated: boolean): boolean {
     const isFull = this.#root.bytes + length > this.#bytesMax;
-    const hasRoom = this.#evictFor(length);
+    const isCapped = this.#exceedsUnverifiedLimit(length);
+    const hasRoom = !isCapped && this.#evictFor(length);
     // A closed connection is refused, too, but a peer that hangs up is no sign of a flood.
     const isOverShare = !hasRoom && this.#usage !== undefined;
     this.#onDemand(hasRoom || isAllocated ? length : Math.min(length, refusedInputBytesMax), isFull || isOverShare);
+    if (isOverShare) this.#owner.onRefused?.(isCapped ? "unverified" : "memory");
     return hasRoom;
+  }
+
+  /** False if the address's share of the budget is the lower limit. */
+  #exceedsUnverifiedLimit(length: number): boolean {
+    const address = this.#usage?.parent;
+    if (this.#isVerified || address === undefined) return false;
+    const bytesMax = Math.max(unverifiedBytesDefault, this.#owner.configuredBytes ?? 0);
+    return bytesMax < this.#bytesMax * addressShare && address.bytes + length > bytesMax;
   }
 
   #evictFor(length: number): boolean {
     const address = this.#usage?.parent;
-    if (address === undefined || address.bytes + length > Math.min(this.#bytesMax * addressShare, addressBytesMax)) return false;
+    if (address === undefined || address.bytes + length > this.#bytesMax * addressShare) return false;
     while (this.#root.bytes + length > this.#bytesMax) {
       const larger = this.#findLargerShare(length);
       if (larger === undefined) return false;

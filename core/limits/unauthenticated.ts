@@ -9,9 +9,11 @@
  *
  * A source is an IP address, or whatever else tells callers apart before they are authenticated.
  */
+
 import type { Clock, Timer } from "../ports/clock.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { descriptorsAssumed } from "./descriptors.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const unauthenticatedCpuShare = 0.2;
@@ -30,9 +32,9 @@ const provenMax = 16_384;
 /** The unauthenticated callers of one listener get at most this share of the file descriptors. */
 const descriptorShare = 1 / 8;
 
-/** Caps a number of slots, so that unauthenticated callers cannot exhaust file descriptors. */
-export function capSlotsByDescriptors(descriptors: number | undefined, slotsMax: number): number {
-  return Math.min(slotsMax, Math.ceil((descriptors ?? Number.POSITIVE_INFINITY) * descriptorShare));
+/** The connections of unauthenticated callers at one listener, for so many file descriptors. */
+export function unauthenticatedSlotsOf(descriptors: number = descriptorsAssumed): number {
+  return Math.ceil(descriptors * descriptorShare);
 }
 
 /** Connection slots that never reject a new caller, because it may be a member. */

@@ -56,6 +56,8 @@ interface HttpLimits {
   readonly headerBytesMax: number;
   /** Of a body for `fetch`, which gets it whole. Beyond that the answer is 413. Default: 16 MiB. */
   readonly bodyBytesMax?: number;
+  /** The largest request that the settings allow. A client may have one on each connection. */
+  readonly requestBytesMax?: number;
   /**
    * The maximum number of open connections from one IP address. Further ones get a 429.
    * This is a function because a reload may change it.

@@ -1,6 +1,6 @@
 /**
  * Calls to servers. The client keeps one yamux session per server, reuses its streams for further
- * calls, and closes idle sessions.
+ * calls, and closes idle sessions. If a session has no stream left, it opens another.
  */
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
@@ -13,7 +13,7 @@ import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";
-import { YamuxSession, type YamuxStream } from "./yamux.ts";
+import { streamsMaxDefault, YamuxSession, type YamuxStream } from "./yamux.ts";
 
 const dialTimeout: Millis = 10_000;
 
@@ -39,6 +39,8 @@ export interface CallOptions {
    */
   readonly timeout?: Millis;
   readonly cancel?: Cancel | undefined;
+  /** Called as the response arrives. If it throws, the call ends with that error. */
+  readonly onReceived?: (length: number) => void;
 }
 
 /** The maximum number of open sessions. No federation has this many servers. */
@@ -77,9 +79,13 @@ export class RpcClient {
     options: CallOptions = {},
   ): Promise<Body> {
     if (options.cancel?.aborted) throw cancelled();
-    const opening = this.#session(to);
-    const session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
+    let session: Session | undefined;
+    for (let number = 0; session === undefined || session.isFull; number++) {
+      const opening = this.#session(to, number);
+      session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
+    }
     const lane = take(session);
+    lane.reader.onChunk = options.onReceived;
     const stop = (error: Error) => lane.stream.abort(error);
     const onCancel = () => stop(cancelled());
     const timer =
@@ -106,9 +112,9 @@ export class RpcClient {
     }
   }
 
-  /** How many bytes have arrived in the current session with a server. 0 without one. */
+  /** How many bytes have arrived in the first session with a server. 0 without one. */
   bytesReceivedFrom(address: Address): number {
-    const session = this.#sessions.get(this.#keyOf(address));
+    const session = this.#sessions.get(this.#keyOf(address, 0));
     return (session && this.#open.get(session)?.bytesReceived) ?? 0;
   }
 
@@ -167,9 +173,9 @@ export class RpcClient {
     throw new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   }
 
-  #session(to: Address): Promise<Session> {
+  #session(to: Address, number: number): Promise<Session> {
     if (this.#closed) return Promise.reject(new AgentError("closed", { message: "rpc client is closed" }));
-    const key = this.#keyOf(to);
+    const key = this.#keyOf(to, number);
     const known = this.#sessions.get(key);
     if (known !== undefined) return known;
     if (this.#sessions.size >= sessionsMax)
@@ -186,8 +192,8 @@ export class RpcClient {
   }
 
   /** A session of an earlier edition gets no more calls, so its idle timeout ends it. */
-  #keyOf(to: Address): string {
-    return `${formatAddress(to)} ${this.#options.streams.edition?.() ?? 0}`;
+  #keyOf(to: Address, number: number): string {
+    return `${formatAddress(to)} ${this.#options.streams.edition?.() ?? 0} ${number}`;
   }
 
   async #dial(to: Address, gone: () => void): Promise<Session> {
@@ -264,6 +270,11 @@ class Session {
     return this.#mux.bytesReceived;
   }
 
+  /** True if a further call would need more streams than a server accepts in one session. */
+  get isFull(): boolean {
+    return this.#mux.streamCount >= streamsMaxDefault && this.#idle.every(({ stream }) => stream.cancel.aborted);
+  }
+
   take(): Lane {
     let lane = this.#idle.pop();
     while (lane?.stream.cancel.aborted) lane = this.#idle.pop();
@@ -276,6 +287,7 @@ class Session {
   }
 
   giveBack(lane: Lane): void {
+    lane.reader.onChunk = undefined;
     if (this.#idle.length < this.#idleStreamsMax) this.#idle.push(lane);
     else void release(lane.stream);
   }

@@ -82,9 +82,10 @@ export async function readRequest(
   const sequence = fields.uint64("Seq");
   const method = fields.text("ServiceMethod");
   try {
-    const args = await reader.value(requestBytesMax, { valuesMax: requestValuesMax, ...limits });
+    const allLimits = { valuesMax: requestValuesMax, ...limits };
+    const args = await reader.value(requestBytesMax, allLimits);
     if (args === undefined) throw new Malformed("connection ended after a request's header");
-    return { sequence, method, args: fromWireArgs(method, args, { valuesMax: requestValuesMax }) };
+    return { sequence, method, args: fromWireArgs(method, args, allLimits) };
   } catch (error) {
     if (error instanceof Malformed) return { sequence, method, args: null, decodeError: error };
     throw error;

@@ -5,6 +5,7 @@
  * The codec packs and unpacks requests. So handlers, checks and forwarding see ordinary fields,
  * with the kind as `EntryKind`. Replies are forwarded unread, so their methods pack them.
  */
+
 import { Fields } from "../codec/fields.ts";
 import {
   type DecodeLimits,
@@ -16,6 +17,7 @@ import {
   Malformed,
   type Value,
 } from "../codec/msgpack.ts";
+import { decodedSizeOf, type ValueLimits } from "../codec/value-stream.ts";
 import type { Bytes } from "../types/bytes.ts";
 
 const packedMethods: ReadonlySet<string> = new Set(["ConfigEntry.Apply", "ConfigEntry.Delete"]);
@@ -57,14 +59,15 @@ export function toWireArgs(method: string, args: Encodable): Encodable {
 }
 
 /** The reverse of {@link toWireArgs}. Throws `Malformed`. */
-export function fromWireArgs(method: string, args: Value, limits?: DecodeLimits): Value {
+export function fromWireArgs(method: string, args: Value, limits?: ValueLimits): Value {
   return packedMethods.has(method) ? unpackArgs(args, limits) : args;
 }
 
-/** Throws `Malformed`. */
-export function unpackArgs(args: Value, limits?: DecodeLimits): Value {
+/** Throws `Malformed`, and what `limits.charge` throws for the decoded form. */
+export function unpackArgs(args: Value, limits?: ValueLimits): Value {
   if (args instanceof Uint8Array && args.length > packedArgsBytesMax)
     throw new Malformed(`a config entry is larger than ${packedArgsBytesMax} bytes`);
+  if (args instanceof Uint8Array) limits?.charge?.(decodedSizeOf(args, 2));
   const values = new Unpacker(args, limits);
   const kind = values.next();
   return new Map(new Fields(values.next()).map).set("EntryKind", kind);

@@ -7,20 +7,23 @@
  *                          ├─► TLS, unverified ────► plain calls of a few methods
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
+
 import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { type ConnectionAccount, unlimitedAccount } from "../limits/connection-budget.ts";
+import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { meteredHandshake } from "../limits/metered-handshake.ts";
+import { RefusalLog } from "../limits/refusal-log.ts";
 import { SharedTurns } from "../limits/turns.ts";
 import {
-  capSlotsByDescriptors,
   handshakeCost,
   TimeBudget,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
+  unauthenticatedSlotsOf,
 } from "../limits/unauthenticated.ts";
 import { type Clock, pauseAwareClock } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -87,8 +90,6 @@ interface RpcServerLimits {
   readonly connectionsPerClientMax: () => number;
   /** The time limit for receiving a first byte. */
   readonly handshakeTimeout: Millis;
-  /** Default 16,384. */
-  readonly connectionsMax?: number;
   /** The process's file descriptors, if known. Unauthenticated callers get only a share. */
   readonly descriptorsMax?: number | undefined;
 }
@@ -104,14 +105,8 @@ export function createRpcServer(options: RpcServerOptions): RpcServer {
   return new Server(options);
 }
 
-const connectionsMaxDefault = 16_384;
-const streamsMax = 131_072;
-/** A client agent needs one stream for each blocking query that it has under way. */
-const streamsPerClientMax = 16_384;
-/** The memory of a stream with a call that waits, besides its arguments. */
+/** The memory of a stream with a call that waits, besides its arguments. It bounds their number. */
 const streamBytes = 8 * 1024;
-/** Connections that the gate has not let in. All clients of a datacenter may arrive at once. */
-const unverifiedConnectionsMax = 8192;
 /** An unauthenticated request is so small that decoding it takes less than `unverifiedCallCost`. */
 const unverifiedRequestBytesMax = 32 * 1024;
 const unverifiedCallCost: Millis = 2;
@@ -128,8 +123,7 @@ class Server implements RpcServer {
   readonly #unauthenticated: UnauthenticatedSlots;
   readonly #unauthenticatedTime: TimeBudget;
   readonly #semaphore: FairSemaphore;
-  /** Streams of all yamux sessions. Each may hold a call that waits. */
-  readonly #streams = new FairSemaphore(streamsMax, streamsPerClientMax);
+  readonly #refusals: RefusalLog;
   readonly #turns: SharedTurns;
   #stopped = false;
   readonly #accepted: Counter;
@@ -141,8 +135,10 @@ class Server implements RpcServer {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
     this.#turns = new SharedTurns(options.clock);
-    this.#semaphore = new FairSemaphore(limits.connectionsMax ?? connectionsMaxDefault, limits.connectionsPerClientMax);
-    this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(limits.descriptorsMax, unverifiedConnectionsMax));
+    this.#refusals = new RefusalLog(options.clock, options.logger);
+    // The listener limits the total by the memory and the file descriptors.
+    this.#semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, limits.connectionsPerClientMax);
+    this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(limits.descriptorsMax));
     this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
@@ -167,15 +163,16 @@ class Server implements RpcServer {
     const { logger } = this.#options;
     const client = stream.remote.host;
     if (this.#stopped || !this.#semaphore.take(client)) {
-      logger.log("error", "rpc: too many connections", { conn: from(stream) });
+      if (!this.#stopped) this.#refusals.log(tooManyConnections, { conn: from(stream) });
       stream.abort(new AgentError("rate-limited", { message: "too many connections" }));
       return;
     }
     this.#accepted.add(1);
     this.#connections.set(stream, undefined);
-    const leave = this.#unauthenticated.take(client, () =>
-      stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" })),
-    );
+    const leave = this.#unauthenticated.take(client, () => {
+      this.#refusals.log(`rpc: too many connections have not authenticated. ${descriptorsRemedy}`, { conn: from(stream) });
+      stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" }));
+    });
     try {
       await this.#dispatch(stream, leave);
     } catch (error) {
@@ -318,13 +315,11 @@ class Server implements RpcServer {
   }
 
   async #serveStream(stream: ByteStream, cancel: Cancel): Promise<void> {
-    const client = stream.remote.host;
     const account = accountOf(stream);
-    if (!this.#streams.hasRoom(client) || !account.take(streamBytes)) {
+    if (!account.take(streamBytes)) {
       stream.abort(new AgentError("rate-limited", { message: "too many concurrent RPC streams" }));
       return;
     }
-    this.#streams.take(client);
     try {
       await this.#serveCalls(stream, cancel, account);
     } catch (error) {
@@ -333,7 +328,6 @@ class Server implements RpcServer {
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
     } finally {
       account.give(streamBytes);
-      this.#streams.leave(client);
     }
   }
 
@@ -439,6 +433,7 @@ class Server implements RpcServer {
   }
 }
 
+const tooManyConnections = "rpc: too many connections from one address. Raise limits.rpc_max_conns_per_client";
 const connectionClosed = new AgentError("connection-closed", { message: "use of closed network connection" });
 
 const rejectReasons: ReadonlyMap<number, string> = new Map([

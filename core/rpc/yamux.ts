@@ -38,7 +38,7 @@ const windowBytes = 256 * 1024;
  * the other streams much.
  */
 const frameBytesMax = 64 * 1024;
-const streamsMaxDefault = 4096;
+export const streamsMaxDefault = 4096;
 /**
  * Data that was received on all streams of a session and not yet consumed. Readers of requests
  * normally keep up, so this limit is rarely reached.

@@ -7,23 +7,20 @@
 
 import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
-import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { descriptorsRemedy } from "../../core/limits/descriptors.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { SharedTurns } from "../../core/limits/turns.ts";
 import {
-  capSlotsByDescriptors,
   handshakeCost,
   publicListenerCpuShare,
   TimeBudget,
   UnauthenticatedSlots,
+  unauthenticatedSlotsOf,
 } from "../../core/limits/unauthenticated.ts";
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 
-/** The maximum number of open connections. A further one takes the place of an old one. */
-const connectionsMax = 1024;
-/** The maximum number of open connections from one IP address. */
-const connectionsPerClientMax = 128;
 /** In milliseconds. A connection is closed if it sends no complete question within this time. */
 const idleMax = 8000;
 /** Answers that are ready together share one write, until they have so many bytes. */
@@ -48,15 +45,16 @@ type Secure = (stream: ByteStream) => Promise<ByteStream>;
 export class TcpConnections {
   readonly #service: TcpConnectionsOptions;
   readonly #turns: SharedTurns;
-  readonly #semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, connectionsPerClientMax);
-  /** DNS has no credentials, so every connection is unauthenticated. */
+  readonly #refusals: RefusalLog;
+  /** DNS has no credentials. A further connection replaces an old one of the largest client. */
   readonly #unauthenticated: UnauthenticatedSlots;
   readonly #handshakeTime: TimeBudget;
 
   constructor(service: TcpConnectionsOptions) {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
-    this.#unauthenticated = new UnauthenticatedSlots(capSlotsByDescriptors(service.descriptorsMax, connectionsMax));
+    this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(service.descriptorsMax));
+    this.#refusals = new RefusalLog(service.clock, service.logger);
     this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare);
   }
 
@@ -64,19 +62,13 @@ export class TcpConnections {
     const client = stream.remote.host;
     const refuse = (): void => {
       this.#service.metrics.counter("dns.connections_refused").add(1);
+      this.#refusals.log(`Closing DNS connections, because too many are open. ${descriptorsRemedy}`, { client });
       stream.abort(new AgentError("closed", { message: "Too many DNS connections" }));
     };
-    if (!this.#semaphore.take(client)) {
-      refuse();
-      return;
-    }
     const leave = this.#unauthenticated.take(client, refuse);
     // This ends when the stream ends, when the connection is idle for too long, or when the
     // listener closes it.
-    void this.#serve(stream, secure).finally(() => {
-      leave();
-      this.#semaphore.leave(client);
-    });
+    void this.#serve(stream, secure).finally(leave);
   }
 
   async #serve(accepted: ByteStream, secure: Secure | undefined): Promise<void> {

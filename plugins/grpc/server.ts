@@ -1,5 +1,5 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { FairSemaphore, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
+import { type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
   AgentError,
   type ByteStream,
@@ -16,9 +16,8 @@ import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
 
-/** The same as for the streams of the msgpack RPC. A client has one for each watched service. */
-const callsMax = 131_072;
-const callsPerClientMax = 16_384;
+/** A client has one for each watched service. The memory for connections limits their total. */
+const callsPerConnectionMax = 16_384;
 /** A request has a few names and a token. */
 const requestBytesMax = 4096;
 const headerBytesMax = 8192;
@@ -48,31 +47,20 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     [transferLeaderPath, transferLeaderMethod(rpc.acl, agent.cluster)],
     ...peeringStubMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
-  const semaphore = new FairSemaphore(callsMax, callsPerClientMax);
 
-  async function call(
-    stream: Http2ServerStream,
-    client: string,
-    send: Parameters<GrpcMethodHandler>[0]["send"],
-  ): Promise<Status> {
+  async function call(stream: Http2ServerStream, send: Parameters<GrpcMethodHandler>[0]["send"]): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
     const method = methods.get(header(":path"));
     if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
-    if (!semaphore.take(client))
-      return { code: statusCodes.resourceExhausted, message: "Too many calls are under way. Try again later" };
-    try {
-      const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
-      return await method({ request, header, cancel: stream.cancel, send });
-    } finally {
-      semaphore.leave(client);
-    }
+    const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
+    return method({ request, header, cancel: stream.cancel, send });
   }
 
-  async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {
+  async function handleStream(stream: Http2ServerStream): Promise<void> {
     let sending: Promise<void> | undefined;
-    const status = await call(stream, client, (frames, headers = []) => {
+    const status = await call(stream, (frames, headers = []) => {
       if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
       sending = stream.write(frames);
       return sending;
@@ -89,10 +77,10 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
 
   return async (connection) => {
     const error = await http2.serve(connection, {
-      streamsMax: callsPerClientMax,
+      streamsMax: callsPerConnectionMax,
       headerBytesMax,
       headTimeout: exchangeTimeout,
-      handleRequest: (stream) => handleStream(stream, connection.remote.host),
+      handleRequest: handleStream,
     }).closed;
     if (error !== undefined) throw new Error(`closed a gRPC connection: ${error.message}`);
   };

@@ -11,14 +11,14 @@
  * (tests/cases/http). origin.ts keeps foreign web pages away.
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
- * (`headerBytesMax`), connections per client (`http_max_conns_per_client`) and remembered targets
+ * (`max_header_bytes`), connections per client (`http_max_conns_per_client`) and remembered targets
  * (`hotTargetsMax`). The core limits waiting requests and encoded responses.
  */
 
-import { clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
+import { type AgentConfig, clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
-import type { DirectRequest, DirectResponse, HttpListener, HttpServer } from "../../core/ports/http.ts";
+import type { DirectRequest, DirectResponse, HttpListener, HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -40,11 +40,10 @@ import {
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
 
-/**
- * The maximum size of the request line and the headers together. Go's server has the same limit: 1
- * MiB and a buffer.
- */
-const headerBytesMax = 1024 * 1024 + 4096;
+/** For the request line and the headers together. Go's server has the same default. */
+const headerBytesDefault = 1024 * 1024;
+/** Go's server allows the size of its buffer beyond the limit. */
+const headerBufferBytes = 4096;
 
 export const httpPlugin: InternalPlugin = {
   kind: "internal",
@@ -118,7 +117,7 @@ class HttpService implements Lifecycle {
         verifyConnection(agent, request);
         return checkRequestOrigin(agent.config, request, scheme) ?? handle(request);
       },
-      limits: { headerBytesMax, connectionsPerClientMax: () => clientConnectionLimit(agent.config.limits.httpMaxConnsPerClient) },
+      limits: limitsOf(agent),
     });
     this.#listeners.push(listener);
     return listener.local;
@@ -134,4 +133,14 @@ export function createApp(context: ApiContext, extensions: readonly Route[]): Ht
   // The last route of a path counts, so an internal plugin can replace a route of ours.
   const routes = [...new Map([...apiRoutes(context), ...extensions].map((route) => [route.path, route])).values()];
   return new HttpApp(context, [...routes, ...missingPluginRoutes(routes)]);
+}
+
+function limitsOf(agent: { readonly config: AgentConfig }): HttpServeOptions["limits"] {
+  const { maxHeaderBytes } = agent.config.http;
+  const { kvMaxValueSize, txnMaxReqLen } = agent.config.limits;
+  return {
+    headerBytesMax: (maxHeaderBytes > 0 ? maxHeaderBytes : headerBytesDefault) + headerBufferBytes,
+    requestBytesMax: Math.max(kvMaxValueSize, txnMaxReqLen, maxHeaderBytes),
+    connectionsPerClientMax: () => clientConnectionLimit(agent.config.limits.httpMaxConnsPerClient),
+  };
 }

@@ -1,9 +1,12 @@
 import type { Account, ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import type { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
+import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import type { Address } from "../../../core/ports/net.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */
 const slotsShareMax = 31 / 32;
+
+const tooManyConnections = "Refusing HTTP connections, because their client has too many. Raise limits.http_max_conns_per_client";
 
 /** The other end of a connection. */
 export interface Client {
@@ -21,6 +24,7 @@ export interface AdmittedClient extends Client {
 interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
   readonly slotsMax: number;
   takeOver(client: string, account: Account): boolean;
+  logLackOfDescriptors(client: string): void;
 }
 
 /**
@@ -30,9 +34,11 @@ interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
 export class PerIpLimiter {
   readonly #counts = new Map<string, number>();
   readonly #admission: SharedSlots;
+  readonly #refusals: RefusalLog;
   #connections = 0;
 
-  constructor(admission: SharedSlots) {
+  constructor(admission: SharedSlots, refusals: RefusalLog) {
+    this.#refusals = refusals;
     this.#admission = admission;
   }
 
@@ -44,9 +50,13 @@ export class PerIpLimiter {
   admit(address: Address, account: Account, connectionsMax: number): AdmittedClient | undefined {
     const { host } = address;
     const count = this.#counts.get(host) ?? 0;
-    if (host !== "" && count >= connectionsMax) return undefined;
+    if (host !== "" && count >= connectionsMax) {
+      this.#refusals.log(tooManyConnections, { client: host, limit: connectionsMax });
+      return undefined;
+    }
 
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
+    if (isFull) this.#admission.logLackOfDescriptors(host);
     const hasSlot = !isFull && this.#admission.take(host);
     if (!hasSlot && !this.#admission.takeOver(host, account)) return undefined;
 

@@ -82,7 +82,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   async run(): Promise<void> {
     const { account } = this.#client;
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
-    if ("reason" in head) return this.refuse(head);
+    if ("reason" in head) return this.#refuse(head);
     const request = new IncomingRequest(head, this.#client, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
@@ -102,14 +102,14 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     }
   }
 
-  refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
+  #refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
     this.#isRefused = !this.#isResponding;
     return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
   }
 
   /** A write has been carried out by now, and a 429 would make its client repeat it. */
   async #refuseResponse({ method }: RequestHead): Promise<void> {
-    if (method === "GET" || method === "HEAD") await this.refuse(tooMuchUnread);
+    if (method === "GET" || method === "HEAD") await this.#refuse(tooMuchUnread);
     else this.destroy();
   }
 
@@ -131,7 +131,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     this.#body = body;
     // A refusal ends the stream, and that ends the handler.
     this.#receive(body, framing, head)
-      .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.refuse(parseFailureOf(error))))
+      .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.#refuse(parseFailureOf(error))))
       .catch(() => this.destroy());
     return body;
   }

@@ -7,14 +7,18 @@
  *   the server was not reached, or knows no leader     nothing was done: again
  *   the connection ended                               a read again; a write may have been carried out
  *   the server is behind or silent (server-monitor.ts) a read again, at a better one
+ *   the response has no room (response-budget.ts)      a read again, when there is room
  *   anything else the server says                      its answer
  *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
+
 import type { ReadMeta } from "../../api/store.ts";
-import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, isMap, Malformed, type Value } from "../../codec/msgpack.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
+import { nanoseconds } from "../../endpoints/wire/values.ts";
+import { type ArrivingResponse, ResponseBudget } from "../../limits/response-budget.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
@@ -30,6 +34,8 @@ export interface ServerCallsOptions {
   readonly client: RpcClient;
   readonly servers: ServerList;
   readonly monitor: Pick<ServerMonitor, "add" | "suspect" | "onOutage">;
+  /** By default, responses have no limit. */
+  readonly responses?: ResponseBudget | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -65,12 +71,15 @@ const pauseShare = 1 / 16;
 const heldMin: Millis = 1000;
 /** The maximum number of attempts, however long the hold timeout is. */
 const attemptsMax = 100;
+const noRoom = new AgentError("rate-limited", { message: "Too little memory is left for the response" });
 
 export class ServerCalls {
   readonly #options: ServerCallsOptions;
+  readonly #responses: ResponseBudget;
 
   constructor(options: ServerCallsOptions) {
     this.#options = options;
+    this.#responses = options.responses ?? new ResponseBudget({ ...options, part: "responses", limits: undefined });
   }
 
   /**
@@ -92,8 +101,30 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
+    const responses = this.#responses;
+    const response: ArrivingResponse = { method: call.method, isRepeatable: call.isRead, received: 0 };
+    try {
+      for (let next = call; ; next = withoutBlocking(call)) {
+        try {
+          return await this.#tryServers(next, readBody, response);
+        } catch (error) {
+          if (error !== noRoom) throw error;
+        }
+        await responses.waitForRoom(response, call.cancel);
+      }
+    } finally {
+      responses.release(response);
+    }
+  }
+
+  /** Rejects with `noRoom` if it has dropped the response. */
+  async #tryServers<Reply>(call: ServerCall, readBody: ReadBody<Reply>, response: ArrivingResponse): Promise<Reply> {
     const { method, args, isRead, needsLeader = false, failsFast, timeout, cancel } = call;
     const { client, servers, monitor, clock, random, logger, holdTimeout, rejectReason } = this.#options;
+    const responses = this.#responses;
+    const onReceived = (length: number): void => {
+      if (!responses.take(response, length)) throw noRoom;
+    };
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
     // minutes, and may do so again at the next server.
@@ -113,14 +144,20 @@ export class ServerCalls {
         readBody(reader, () => {
           onStreaming?.();
           read?.onStreaming();
+          // From here on, only one piece at a time is in memory.
+          reader.onChunk = undefined;
+          responses.release(response);
         });
       try {
-        const reply = await client.receive(server.address, method, args, readReply, { timeout, cancel: read?.cancel ?? cancel });
+        const options = { timeout, cancel: read?.cancel ?? cancel, onReceived };
+        const reply = await client.receive(server.address, method, args, readReply, options);
         read?.release();
         servers.markResponsive(server);
         return reply;
       } catch (error) {
         read?.release();
+        if (error === noRoom) throw error;
+        responses.release(response);
         const failure = explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         const addr = formatAddress(server.address);
@@ -189,6 +226,14 @@ export class ServerCalls {
       if (cancel?.aborted === true) onAbort();
     });
   }
+}
+
+/** The server has answered once, so the wait of a blocking query is over. */
+function withoutBlocking(call: ServerCall): ServerCall {
+  const args = new Map<string, Encodable>(isMap(call.args) ? call.args : Object.entries(call.args ?? {}));
+  // A time of 0 would mean the server's default.
+  if (args.has("MinQueryIndex")) args.set("MaxQueryTime", nanoseconds(1));
+  return { ...call, args };
 }
 
 interface Failure {

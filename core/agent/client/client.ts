@@ -5,6 +5,7 @@
  *   plugins, anti-entropy ──StoreApi──► ClientStore ──RPC──► a server
  *   ClientCluster: LAN gossip ──alive servers──► ClientRpcStack
  */
+
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
@@ -14,6 +15,7 @@ import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
 import { argsOf } from "../../endpoints/dispatch/method.ts";
 import { leaderCall } from "../../endpoints/status.ts";
+import { createResponseBudget } from "../../limits/response-budget.ts";
 import type { ClientContext, Rpc } from "../../plugin/rpc.ts";
 import { dialPrerequisites, leadershipTransfers } from "../../plugin/server.ts";
 import type { Logger, Streams } from "../../ports/mod.ts";
@@ -67,6 +69,7 @@ export class Client implements Role {
           return secured.connect(to, how);
         },
       },
+      responses: createResponseBudget("responses", runtime, logger),
       clock,
       random: random.fork("client"),
       logger,

@@ -12,7 +12,6 @@
 import { encodeAsRead } from "../../api/large-results.ts";
 import { type CachedResult, type ReadMeta, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import type { Query, QueryKind, QueryResults } from "../../catalog/model/queries.ts";
-import { ByteBudget, ByteReservation } from "../../codec/byte-budget.ts";
 import { Fields, textOf } from "../../codec/fields.ts";
 import { encode, type Value } from "../../codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
@@ -28,17 +27,12 @@ import { AgentError, assert } from "../../types/errors.ts";
 
 /** Answers up to this size are short. Decoding and encoding them takes a few milliseconds. */
 const shortBytesMax = 256 * 1024;
-/**
- * The limit for all long answers that are arriving, in bytes on the wire. The decoded values have
- * about the same size.
- */
-const arrivingBytesMaxDefault = 1024 * 1024 * 1024;
+/** The most that one list may take if all its items are kept. response-budget.ts limits the sum. */
+const keptBytesMaxDefault = 1024 * 1024 * 1024;
 /** How many items are decoded in one go. That takes much less than a turn. */
 const togetherMax = 64;
 /** A decoded record takes this many times its bytes on the wire. */
 const keptWeight = 4;
-
-type Charge = (length: number) => void;
 
 export interface DecodedResponse {
   readonly meta: ReadMeta;
@@ -51,14 +45,14 @@ type Items<Item> = Pick<ListCall<Item, unknown>, "field" | "decodeItem"> & Pick<
 
 export class ResponseDecoder {
   readonly #clock: Clock;
-  readonly #arriving: ByteBudget;
+  readonly #keptBytesMax: number;
 
-  constructor(clock: Clock, arrivingBytesMax: number = arrivingBytesMaxDefault) {
+  constructor(clock: Clock, keptBytesMax: number = keptBytesMaxDefault) {
     this.#clock = clock;
-    this.#arriving = new ByteBudget(arrivingBytesMax);
+    this.#keptBytesMax = keptBytesMax;
   }
 
-  /** Reads the whole answer. Rejects with `rate-limited` if too much is arriving already. */
+  /** Reads the whole answer. Rejects with `rate-limited` if it is too large to be kept. */
   whole(method: ReadMethod, query: Query): ReadBody<DecodedResponse> {
     return this.#unpacking(method, query, async (reader) =>
       this.#whole(reader, method, query, (await isLong(method, reader)) ? method.list : undefined),
@@ -73,8 +67,7 @@ export class ResponseDecoder {
     return this.#unpacking(method, query, async (reader) => {
       const long = await isLong(method, reader);
       const list = long ? method.list : undefined;
-      if (list !== undefined && renderLong !== undefined)
-        return this.#metered((charge) => this.#long(reader, list, query, renderLong, charge));
+      if (list !== undefined && renderLong !== undefined) return this.#long(reader, list, query, renderLong);
       const { meta, result } = await this.#whole(reader, method, query, list);
       if (!long || method.encodeLong === undefined || renderLong === undefined || result === undefined)
         return { meta, rendered: render(result, meta) };
@@ -121,7 +114,7 @@ export class ResponseDecoder {
 
   /** Reads the reply to a call that is no query of the store. Rejects like {@link whole}. */
   listed<Item, Reply>(call: ListCall<Item, Reply>): ReadBody<Reply> {
-    return (reader) => this.#metered(async (charge) => call.result(...(await this.#collected(reader, call, charge))));
+    return async (reader) => call.result(...(await this.#collected(reader, call)));
   }
 
   /** Lets `read` see a packed reply as a plain struct. */
@@ -135,40 +128,38 @@ export class ResponseDecoder {
 
   async #whole(reader: ValueReader, method: ReadMethod, query: Query, list: List | undefined): Promise<DecodedResponse> {
     if (list !== undefined) {
-      const { meta, result } = await this.#metered((charge) => this.#kept(reader, list, query, charge));
+      const { meta, result } = await this.#kept(reader, list, query);
       return { meta, result: list.whole?.(result as readonly never[]) ?? result };
     }
     const fields = new Fields(await readDecodedBody(reader));
     return { meta: decodeQueryMeta(fields), result: method.decodeResult(fields, query) };
   }
 
-  async #long(
-    reader: ValueReader,
-    list: List,
-    query: Query,
-    renderLong: RenderItems,
-    charge: Charge,
-  ): Promise<CachedResult<object>> {
-    if (list.arrange?.(query) === undefined) return this.#asItComes(reader, list, renderLong, charge);
-    const { meta, result } = await this.#kept(reader, list, query, charge);
+  async #long(reader: ValueReader, list: List, query: Query, renderLong: RenderItems): Promise<CachedResult<object>> {
+    if (list.arrange?.(query) === undefined) return this.#asItComes(reader, list, renderLong);
+    const { meta, result } = await this.#kept(reader, list, query);
     const steps = renderLong(result as Iterable<unknown>, () => meta);
     return { meta, rendered: await inTurns(this.#clock, steps) };
   }
 
-  async #kept(reader: ValueReader, list: List, query: Query, charge: Charge): Promise<DecodedResponse> {
-    const [items, others] = await this.#collected(reader, list, charge);
+  async #kept(reader: ValueReader, list: List, query: Query): Promise<DecodedResponse> {
+    const [items, others] = await this.#collected(reader, list);
     const meta = decodeQueryMeta(others);
     const arrange = list.arrange?.(query) as ((items: readonly unknown[]) => readonly unknown[]) | undefined;
     return { meta, result: (arrange === undefined ? items : arrange(items)) as unknown as QueryResults[QueryKind] };
   }
 
-  async #collected<Item>(reader: ValueReader, list: Items<Item>, charge: Charge): Promise<[items: Item[], others: Fields]> {
+  async #collected<Item>(reader: ValueReader, list: Items<Item>): Promise<[items: Item[], others: Fields]> {
     const items: Item[] = [];
-    const keep = (item: Item): void => void items.push(item);
-    return [items, await this.#items(reader, list, keep, (length) => charge(keptWeight * length))];
+    const start = reader.taken;
+    const keep = (item: Item): void => {
+      if (keptWeight * (reader.taken - start) > this.#keptBytesMax) throw tooLarge();
+      items.push(item);
+    };
+    return [items, await this.#items(reader, list, keep)];
   }
 
-  async #asItComes(reader: ValueReader, list: List, renderLong: RenderItems, charge: Charge): Promise<CachedResult<object>> {
+  async #asItComes(reader: ValueReader, list: List, renderLong: RenderItems): Promise<CachedResult<object>> {
     let arrived: unknown;
     let ended = false;
     let meta: ReadMeta | undefined;
@@ -185,32 +176,21 @@ export class ResponseDecoder {
       arrived = item;
       while (arrived !== undefined) assert(steps.next().done !== true, "the response encoder consumes all items");
     };
-    meta = decodeQueryMeta(await this.#items(reader, list, render, charge));
+    meta = decodeQueryMeta(await this.#items(reader, list, render));
     ended = true;
     return { meta, rendered: await inTurns(this.#clock, steps) };
   }
 
   /** Reads a reply to its end, and hands over each item of its list. Returns the other fields. */
-  async #items<Item>(reader: ValueReader, list: Items<Item>, take: (item: Item) => void, charge: Charge): Promise<Fields> {
+  async #items<Item>(reader: ValueReader, list: Items<Item>, take: (item: Item) => void): Promise<Fields> {
     const reply = new ListReply(reader, list);
     const turns = new Turns(this.#clock);
     await reply.begin();
-    for (let before = reader.taken; reply.hasItems; before = reader.taken) {
+    while (reply.hasItems) {
       for (const item of await reply.batch()) take(item);
-      charge(reader.taken - before);
       if (turns.over) await turns.next();
     }
     return reply.end();
-  }
-
-  /** Runs `act`. Everything that it charges counts until it has ended. */
-  async #metered<Result>(act: (charge: Charge) => Promise<Result>): Promise<Result> {
-    const held = new ByteReservation(this.#arriving, tooMuch);
-    try {
-      return await act((length) => held.charge(length));
-    } finally {
-      held.settle();
-    }
   }
 }
 
@@ -290,6 +270,6 @@ async function next(reader: ValueReader): Promise<Value> {
   return (await reader.values(1, responseBodyBytesMax))[0] as Value;
 }
 
-function tooMuch(): AgentError {
-  return new AgentError("rate-limited", { message: "Too many large responses from the servers are in progress" });
+function tooLarge(): AgentError {
+  return new AgentError("rate-limited", { message: "The response from the servers is too large to be held. Ask for fewer rows" });
 }

@@ -6,6 +6,7 @@
 import type { AgentConfig } from "../../config/config.ts";
 import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
+import type { ResponseBudget } from "../../limits/response-budget.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
 import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
@@ -19,6 +20,7 @@ import { ClientStore, type ClientStoreOptions } from "./store.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
   readonly streams: Streams;
+  readonly responses?: ResponseBudget;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -87,6 +89,7 @@ export class ClientRpcStack {
       client,
       servers,
       monitor: this.#monitor,
+      responses: options.responses,
       clock,
       random: random.fork("calls"),
       logger,

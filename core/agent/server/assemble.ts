@@ -7,6 +7,7 @@ import { SnapshotRouter } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
+import { createResponseBudget } from "../../limits/response-budget.ts";
 import { Peers } from "../../peers/peers.ts";
 import { leaderRoutines } from "../../plugin/server.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
@@ -72,9 +73,10 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
+  const responses = createResponseBudget("forwardedResponses", runtime, logger);
   const serversOf: DatacenterRouterOptions["serversOf"] = (name, settings) => {
     const secured = streamsTo(name);
-    return secured && network?.createClientServers({ ...settings, streams: secured });
+    return secured && network?.createClientServers({ ...settings, streams: secured, responses });
   };
 
   const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
@@ -221,6 +223,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
     store,
     raft,
     watchMemory: () => budget.watchGrowth(),
+    onRestoreProgress: () => budget.onRestoreProgress(),
     hasNewerConsulInWan: () => members.members("wan").some(({ tags }) => "ft_si" in tags && !("proconsul" in tags)),
   });
   const initialRestore = new InitialRestore({
@@ -253,6 +256,9 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   });
   state.onApplied((command, result) => leader.onApplied(command, result));
   state.onApplied((command) => initialRestore.onApplied(command));
+  state.onApplied(({ kind }) => {
+    if (kind === "restoreChunk") budget.onRestoreProgress();
+  });
   return { autopilot, health, archives, initialRestore, leader };
 }
 

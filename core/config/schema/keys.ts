@@ -388,7 +388,7 @@ const newerVersionRows = [
   ["enable_xds_load_balancing", "bool", true, "no", "idle"],
   ["experiments", "strings", [], "no", "unsupported"],
   ["http_config.idle_timeout", "duration", none, "no", "unsupported"],
-  ["http_config.max_header_bytes", "int", 0, "no", "unsupported"],
+  ["http_config.max_header_bytes", "int", 0, "no", "built"],
   ["http_config.read_header_timeout", "duration", none, "no", "unsupported"],
   ["http_config.read_timeout", "duration", none, "no", "unsupported"],
   ["http_config.write_timeout", "duration", none, "no", "unsupported"],

@@ -84,7 +84,7 @@ export const unsupportedKeyGroups: readonly Gap[] = [
   { keys: ["server_rejoin_age_max"], missing: "has no effect; a server starts however long it was off" },
   {
     keys: [
-      ...["http_config.idle_timeout", "http_config.max_header_bytes", "http_config.read_header_timeout"],
+      ...["http_config.idle_timeout", "http_config.read_header_timeout"],
       ...["http_config.read_timeout", "http_config.write_timeout"],
     ],
     missing: "has no effect; the built-in limits apply",

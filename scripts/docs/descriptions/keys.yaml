@@ -241,6 +241,8 @@ HTTP and the web UI:
     `https://example.com` or `*`.
   http_config.block_endpoints: Prefixes of paths, such as `/v1/kv`, whose requests are refused.
   http_config.response_headers: Headers that are added to the answers of the HTTP API.
+  http_config.max_header_bytes: The largest size of a request line with its headers. 0 means 1 MiB.
+    HTTP/2 allows at most 256 KiB.
   http_config.use_cache: Lets requests use the agent's cache with `?cached`. If false, the parameter is
     ignored.
   disable_http_unprintable_char_filter: Allows unprintable characters in the names of keys that are

@@ -36,7 +36,7 @@ DNS:
   dns.stale_answers: Answers that a client agent gave from the last state that it knew, because no server
     answered.
   dns.queries_dropped: Questions that were dropped because too many others were waiting.
-  dns.connections_refused: TCP connections that were refused because too many were open.
+  dns.connections_refused: TCP connections that were closed because too many were open.
   dns.zone_lookups_refused: Queries that got SERVFAIL because a plugin's zone had too many lookups in
     progress.
   dns.recursions_refused: Questions that were not forwarded to a recursor because too many others were

@@ -606,6 +606,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
     allowWriteHttpFrom: [],
     allowedHosts: [],
     allowedOrigins: [],
+    maxHeaderBytes: 0,
     responseHeaders: {},
     useCache: true,
     unprintableCharFilter: true,

@@ -17,7 +17,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
-import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 import { withoutSince } from "../../support/without-since.ts";
 import { fillCatalog } from "../catalog/long-catalog.ts";
 import { platformCrypto } from "../swim/support.ts";
@@ -222,22 +222,10 @@ describe("incremental decoding of long RPC responses", () => {
     assert.ok(turns > 5, `${turns} turns`);
   });
 
-  it("ResponseDecoder rejects with rate-limited beyond its memory budget, and frees the budget afterwards", async () => {
-    const clock = new VirtualClock();
-    const decoder = new ResponseDecoder(clock, 1.5 * reply.length);
-    const slow = decoder.rendered(method, collecting(query));
-    let release: (rest: Bytes | undefined) => void = () => {};
-    const rest = new Promise<Bytes | undefined>((resolve) => {
-      release = resolve;
-    });
-    const chunks = [Promise.resolve(reply.subarray(0, 400_000)), rest, Promise.resolve(undefined)];
-    const held = slow(new ValueReader({ read: () => chunks.shift() as Promise<Bytes | undefined> }));
-    await settle();
-    const other = () => decoder.rendered(method, collecting(query))(new ValueReader(sourceFromBytes(reply)));
-    await assert.rejects(other(), { code: "rate-limited" });
-    release(reply.subarray(400_000));
-    await held;
-    await other();
-    await other();
+  it("ResponseDecoder rejects a list that is too large to be kept whole", async () => {
+    const read = (bytesMax: number) =>
+      new ResponseDecoder(new VirtualClock(), bytesMax).whole(method, query)(new ValueReader(sourceFromBytes(reply)));
+    await read(4 * reply.length);
+    await assert.rejects(read(3 * reply.length), { code: "rate-limited" });
   });
 });

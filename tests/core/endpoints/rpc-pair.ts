@@ -15,8 +15,10 @@ import type { Command, CommandResult } from "../../../core/catalog/model/command
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
+import { ResponseBudget } from "../../../core/limits/response-budget.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Crypto } from "../../../core/ports/crypto.ts";
+import type { MemorySizes } from "../../../core/ports/memory.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../../core/rpc/server.ts";
@@ -161,7 +163,11 @@ export interface ClientUnderTest {
   readonly lines: string[];
 }
 
-export async function clientOf({ world }: ServedCatalog, hosts: readonly string[]): Promise<ClientUnderTest> {
+export async function clientOf(
+  { world }: ServedCatalog,
+  hosts: readonly string[],
+  limits?: MemorySizes,
+): Promise<ClientUnderTest> {
   const config = await testConfig();
   const lines: string[] = [];
   const { clock } = world;
@@ -185,6 +191,7 @@ export async function clientOf({ world }: ServedCatalog, hosts: readonly string[
     client,
     servers,
     monitor: noServerMonitor,
+    responses: new ResponseBudget({ clock, logger, part: "responses", limits }),
     clock,
     random,
     logger,

@@ -1,4 +1,4 @@
-import { ConnectionBudget, connectionBytesMax } from "../../../core/limits/connection-budget.ts";
+import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 function budgetOf(bytesMax: number) {
@@ -11,11 +11,6 @@ function budgetOf(bytesMax: number) {
 }
 
 describe("the budget of connections", () => {
-  it("the connection budget is a quarter of the memory, or a third of the heap if that is less", () => {
-    assert.equal(connectionBytesMax({ heap: Infinity, total: 1200 }), 300);
-    assert.equal(connectionBytesMax({ heap: 600, total: 1200 }), 200);
-  });
-
   it("the connection budget reports itself full when it refuses an open connection, but not a closed one", () => {
     const reports: boolean[] = [];
     const budget = new ConnectionBudget(100, (_length, isFull) => reports.push(isFull));
@@ -25,7 +20,7 @@ describe("the budget of connections", () => {
     assert.deepEqual([account.take(1), reports.at(-1)], [false, false]);
   });
 
-  it("one address gets three quarters of the connection budget at a port, and at most 256 MiB", () => {
+  it("one address gets three quarters of the connection budget at a port, and without a credential at most 256 MiB", () => {
     for (const [bytesMax, share] of [
       [100, 75],
       [2 ** 40, 2 ** 28],
@@ -35,6 +30,18 @@ describe("the budget of connections", () => {
       open("http", "a", 1);
       assert.deepEqual([tryOpen("http", "a", 1), evicted], [undefined, []]);
     }
+  });
+
+  it("an address gets more than 256 MiB of the connection budget with a credential, or if the settings allow it", () => {
+    const refusals: string[] = [];
+    const budget = new ConnectionBudget(2 ** 32);
+    const open = (host: string, configuredBytes: number) =>
+      budget.open({ port: "http", host, configuredBytes, evict() {}, onRefused: (limit) => refusals.push(limit) }, 0);
+    const [configured, verified] = [open("a", 2 ** 29), open("b", 0)];
+    verified?.verify();
+    assert.deepEqual([configured?.take(2 ** 29), configured?.take(1)], [true, false]);
+    assert.deepEqual([verified?.take(3 * 2 ** 30), verified?.take(1)], [true, false]);
+    assert.deepEqual(refusals, ["unverified", "memory"]);
   });
 
   it("the connection budget reports refused memory as garbage in full only if it was allocated", () => {

@@ -1,7 +1,7 @@
 /** The slots and the time that callers get before they have proved anything. */
 
 import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
-import { capSlotsByDescriptors, TimeBudget, UnauthenticatedSlots } from "../../../core/limits/unauthenticated.ts";
+import { TimeBudget, UnauthenticatedSlots, unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -23,8 +23,8 @@ describe("the slots of unauthenticated callers", () => {
     assert.equal(evictedAfter(3, "m x1 x2 x3 x4 y"), "x1 x2 x3"));
   it("UnauthenticatedSlots frees a released slot, and tolerates a second release", () =>
     assert.equal(evictedAfter(2, "m! n! a b c"), "a"));
-  it("capSlotsByDescriptors gives unauthenticated connections an eighth of the file descriptor limit", () => {
-    assert.deepEqual([capSlotsByDescriptors(1024, 4096), capSlotsByDescriptors(undefined, 4096)], [128, 4096]);
+  it("unauthenticatedSlotsOf gives unauthenticated connections an eighth of the file descriptor limit", () => {
+    assert.deepEqual([1024, 65_536, undefined].map(unauthenticatedSlotsOf), [128, 8192, 1024]);
   });
 });
 

@@ -19,6 +19,7 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 const at = { host: "127.0.0.1", port: 8300 };
+const tooManyConnections = "warn: rpc: too many connections from one address. Raise limits.rpc_max_conns_per_client";
 
 async function serving(handlers: Record<string, RpcHandler>, options: Partial<RpcServerOptions> = {}, budget?: ConnectionBudget) {
   const world = new VirtualWorld();
@@ -49,7 +50,7 @@ describe("unauthenticated callers at the server port", () => {
   const ping = { "Status.Ping": async () => ({}) };
 
   it("the RPC server serves existing and new clients during a flood of idle unauthenticated connections", async () => {
-    const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, connectionsMax: 16, descriptorsMax: 64 };
+    const limits = { connectionsPerClientMax: () => 4, handshakeTimeout: 5000, descriptorsMax: 64 };
     const { world, client } = await serving(ping, { limits });
     await world.settle(client.call(at, "Status.Ping", {}, { timeout: 1000 }));
     for (let number = 0; number < 50; number++)
@@ -273,13 +274,10 @@ describe("the server port", () => {
     assert.ok(aborted);
   });
 
-  it("RpcClient rejects a call as unsent when 4,096 are pending on the connection", async () => {
-    const { world, client } = await serving({ "Test.Wait": () => new Promise(() => {}) });
+  it("RpcClient opens a second session for a call when 4,096 are pending on the first", async () => {
+    const { world, client } = await serving({ "Test.Wait": () => new Promise(() => {}), "Status.Ping": async () => ({}) });
     const waiting = Array.from({ length: 4096 }, () => client.call(at, "Test.Wait", {}).catch(() => undefined));
-    await assert.rejects(world.settle(client.call(at, "Test.Wait", {})), {
-      code: "connection-closed",
-      message: "rpc error getting client: remote end is not accepting connections",
-    });
+    await world.settle(client.call(at, "Status.Ping", {}));
     await client.close();
     await world.settle(Promise.all(waiting));
   });
@@ -342,7 +340,7 @@ describe("the server port", () => {
     const silent = [await connect(), await connect(), await connect(), await connect()];
     const fifth = await connect();
     await assert.rejects(world.settle(fifth.read(), 1000));
-    assert.deepEqual(lines, ["error: rpc: too many connections"]);
+    assert.deepEqual(lines, [tooManyConnections]);
     await assert.rejects(world.settle((silent[0] as typeof fifth).read(), 5001));
     await world.pass(5001);
     await connect();
@@ -382,7 +380,7 @@ describe("the server port", () => {
     await connect();
     await world.pass(5001);
     await connect();
-    assert.deepEqual(lines, ["error: rpc: too many connections"]);
+    assert.deepEqual(lines, [tooManyConnections]);
   });
 
   it("RpcClient reuses a session until the idle timeout, then dials again", async () => {

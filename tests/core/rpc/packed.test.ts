@@ -1,3 +1,4 @@
+import { ByteBudget, ByteReservation } from "../../../core/codec/byte-budget.ts";
 import { encodeAll } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { readRequest } from "../../../core/rpc/codec.ts";
@@ -15,5 +16,14 @@ describe("config entries in RPC requests", () => {
   it("readRequest allows a packed config entry no more values than any other request", async () => {
     assert.equal(await errorForRoutes(260_000), undefined);
     assert.equal(await errorForRoutes(270_000), "msgpack message has too many values");
+  });
+
+  it("readRequest charges the decoded form of a packed config entry before it decodes it", async () => {
+    const method = "ConfigEntry.Apply";
+    const args = toWireArgs(method, { Entry: { Routes: new Array(10_000).fill({}) } });
+    const allowance = new ByteReservation(new ByteBudget(1_000_000));
+    const reader = new ValueReader(sourceFromBytes(encodeAll({ ServiceMethod: method }, args)));
+    const request = await readRequest(reader, { charge: (length) => allowance.charge(length) });
+    assert.match(String(request?.decodeError?.message), /too many unfinished messages/);
   });
 });

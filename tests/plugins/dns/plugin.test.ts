@@ -359,19 +359,15 @@ describe("DNS over TCP", () => {
     await settle();
   });
 
-  it("DNS over TCP limits each client to 128 connections and still accepts other clients", async () => {
-    const bench = new Bench();
+  it("DNS over TCP lets one client use an eighth of the file descriptors, and still accepts other clients", async () => {
+    const bench = new Bench({ host: { fileDescriptorsMax: () => 16_000 } });
     const port = await bench.start();
-    const streams = Array.from({ length: 130 }, () => bench.connection(port));
+    const streams = Array.from({ length: 2002 }, () => bench.connection(port));
     assert.equal(streams.filter((stream) => stream.aborted !== undefined).length, 2);
     assert.equal(bench.telemetry.sums["dns.connections_refused"], 2);
     const other = bench.connection(port, "127.0.0.2");
     assert.equal(other.aborted, undefined);
-    streams[0]?.abort(new Error("gone"));
-    await settle();
-    const next = bench.connection(port);
-    assert.equal(next.aborted, undefined);
-    for (const stream of [...streams, other, next]) stream.abort(new Error("over"));
+    for (const stream of [...streams, other]) stream.abort(new Error("over"));
     await settle();
   });
 });

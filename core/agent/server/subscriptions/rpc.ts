@@ -20,10 +20,9 @@ import {
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
-import { FairSemaphore } from "../../../limits/fair-semaphore.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
-import { AgentError, rejected } from "../../../types/errors.ts";
+import { rejected } from "../../../types/errors.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";
@@ -42,9 +41,6 @@ export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding">
   readonly aclStore: Pick<StoreApi, "readShared">;
 }
 
-/** Half of the port's streams, so that subscriptions leave room for calls. */
-const subscriptionsMax = 65_536;
-const subscriptionsPerClientMax = 8192;
 /** A client decodes a reply of about this size in one go. */
 const replyBytes = 16_384;
 
@@ -59,7 +55,6 @@ export function subscribeHandlers(options: SubscribeOptions): readonly NamedHand
 class SubscribeHandlers {
   readonly #options: SubscribeOptions;
   readonly #subscriptions: Subscriptions;
-  readonly #semaphore = new FairSemaphore(subscriptionsMax, subscriptionsPerClientMax);
   /**
    * The subscriptions of tokens that may not read everything, by subject and permissions. Each can
    * tell the index of its instances without looking at those that have not changed.
@@ -74,17 +69,11 @@ class SubscribeHandlers {
     });
   }
 
-  async subscribe(args: Fields, { from, cancel, push }: RpcCall): Promise<CloseReason> {
+  async subscribe(args: Fields, { cancel, push }: RpcCall): Promise<CloseReason> {
     if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
     if (!this.#options.store.hasLeader() || this.#options.lag.isBehind) return "no-leader";
-    if (!this.#semaphore.take(from.host))
-      throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: this server has too many subscriptions" });
-    try {
-      return await this.#serve(subject, { token: args.text("Token"), cancel, push });
-    } finally {
-      this.#semaphore.leave(from.host);
-    }
+    return this.#serve(subject, { token: args.text("Token"), cancel, push });
   }
 
   async serviceIndex(args: Fields, { cancel }: RpcCall): Promise<Encodable> {

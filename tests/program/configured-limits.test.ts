@@ -1,0 +1,68 @@
+/** The limits that an operator sets take effect, and each refusal names the setting that lifts it. */
+import { once } from "node:events";
+import { connect } from "node:net";
+import { assert, describe, it } from "../support/harness.ts";
+import { RunningAgent } from "../support/program.ts";
+
+async function withAgent(hcl: string, act: (agent: RunningAgent) => Promise<void>, mebibytes = 16_384): Promise<void> {
+  const agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`], env: { CONSUL_MEMORY_MIB: String(mebibytes) } });
+  try {
+    await act(agent);
+  } finally {
+    await agent.stop();
+  }
+}
+
+/** Opens blocking queries one by one. Each counts as 6 MB. Returns the status of each. */
+async function watchWithLongHeaders(agent: RunningAgent, count: number): Promise<ReadonlySet<number>> {
+  await agent.request("PUT", "/v1/kv/key", "1");
+  const index = (await agent.request("GET", "/v1/kv/key")).headers["x-consul-index"];
+  const statuses: Promise<number>[] = [];
+  for (let left = count; left > 0; left--) {
+    const socket = connect(agent.ports.http, agent.address).on("error", () => {});
+    const status = once(socket, "data").then(([head]) => Number(String(head).split(" ")[1]));
+    statuses.push(status.catch(() => 0).finally(() => socket.destroy()));
+    const request = `GET /v1/kv/key?index=${index} HTTP/1.1\r\nHost: localhost\r\nX: ${"x".repeat(1_000_000)}\r\n\r\n`;
+    await new Promise((resolve) => socket.write(request, resolve));
+    await agent.request("GET", "/v1/status/leader");
+  }
+  await agent.request("PUT", "/v1/kv/key", "2");
+  return new Set(await Promise.all(statuses));
+}
+
+describe("configured limits", () => {
+  it("an address without a token is refused beyond 256 MiB, and the log names the setting that lifts this", () =>
+    withAgent("", async (agent) => {
+      assert.ok((await watchWithLongHeaders(agent, 60)).has(429));
+      await agent.said(/without a credential\. Send an ACL token, or raise limits\.http_max_conns_per_client/);
+    }));
+
+  it("a higher http_max_conns_per_client lets an address use more than 256 MiB", () =>
+    withAgent("limits { http_max_conns_per_client = 400 }", async (agent) => {
+      assert.deepEqual(await watchWithLongHeaders(agent, 60), new Set([200]));
+    }));
+
+  it("a request that is refused for lack of memory is logged with the memory limit as the remedy", () =>
+    withAgent(
+      "",
+      async (agent) => {
+        assert.ok((await watchWithLongHeaders(agent, 20)).has(429));
+        await agent.said(/too little memory is left for their client\. .*CONSUL_MEMORY_MIB/);
+      },
+      256,
+    ));
+
+  it("a connection beyond http_max_conns_per_client is logged with that setting", () =>
+    withAgent("limits { http_max_conns_per_client = 5 }", async (agent) => {
+      const sockets = Array.from({ length: 6 }, () => connect(agent.ports.http, agent.address).on("error", () => {}));
+      await agent.said(/their client has too many\. Raise limits\.http_max_conns_per_client/);
+      for (const socket of sockets) socket.destroy();
+    }));
+
+  it("http_config.max_header_bytes raises the limit of a request's headers", () =>
+    withAgent("http_config { max_header_bytes = 2000000 }", async (agent) => {
+      const statusFor = async (length: number) =>
+        (await agent.request("GET", "/v1/status/leader", undefined, { "X-Long": "x".repeat(length) })).status;
+      assert.deepEqual([await statusFor(2_000_000), await statusFor(2_010_000)], [200, 431]);
+    }));
+});
