@@ -1,6 +1,6 @@
-import { lazyBuiltin } from "../node-api/builtin.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import { processMemoryLimit } from "../node-api/memory.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { createDatagrams } from "./datagrams.ts";

@@ -48,19 +48,25 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     ...peeringStubMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
 
-  async function call(stream: Http2ServerStream, send: Parameters<GrpcMethodHandler>[0]["send"]): Promise<Status> {
+  async function call(
+    stream: Http2ServerStream,
+    client: string,
+    send: Parameters<GrpcMethodHandler>[0]["send"],
+  ): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
     const method = methods.get(header(":path"));
     if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
+    // All methods are reads, except this one for operators, which Consul does not limit either.
+    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client);
     const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
     return method({ request, header, cancel: stream.cancel, send });
   }
 
-  async function handleStream(stream: Http2ServerStream): Promise<void> {
+  async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {
     let sending: Promise<void> | undefined;
-    const status = await call(stream, (frames, headers = []) => {
+    const status = await call(stream, client, (frames, headers = []) => {
       if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
       sending = stream.write(frames);
       return sending;
@@ -80,7 +86,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
       streamsMax: callsPerConnectionMax,
       headerBytesMax,
       headTimeout: exchangeTimeout,
-      handleRequest: handleStream,
+      handleRequest: (stream) => handleStream(stream, connection.remote.host),
     }).closed;
     if (error !== undefined) throw new Error(`closed a gRPC connection: ${error.message}`);
   };

@@ -23,8 +23,8 @@ export interface AdmittedClient extends Client {
 /** The slots that connections at all ports share. */
 interface SharedSlots extends Pick<FairSemaphore, "take" | "leave"> {
   readonly slotsMax: number;
-  takeOver(client: string, account: Account): boolean;
   logLackOfDescriptors(client: string): void;
+  takeByEviction(client: string, account: Account): boolean;
 }
 
 /**
@@ -58,7 +58,7 @@ export class PerIpLimiter {
     const isFull = this.#connections >= slotsShareMax * this.#admission.slotsMax;
     if (isFull) this.#admission.logLackOfDescriptors(host);
     const hasSlot = !isFull && this.#admission.take(host);
-    if (!hasSlot && !this.#admission.takeOver(host, account)) return undefined;
+    if (!hasSlot && !this.#admission.takeByEviction(host, account)) return undefined;
 
     this.#connections++;
     this.#counts.set(host, count + 1);

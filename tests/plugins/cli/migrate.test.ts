@@ -266,7 +266,10 @@ describe("the checks of a server's identity and settings", () => {
       /Not checked: .*settings.*\nNot checked: .*datacenter.*\nNot checked: .*address/,
     );
     withFiles(dataDir, { "etc/a.json": JSON.stringify({ data_dir: dataDir, bind_addr: "127.9.0.1", bootstrap_expect: 3 }) });
-    assert.match((await consul(["migrate", "in", `-config-dir=${dataDir}/etc`, plain])).output, /^Each server needs .*\nChecked .*\nPrepared/s);
+    assert.match(
+      (await consul(["migrate", "in", `-config-dir=${dataDir}/etc`, plain])).output,
+      /^Each server needs .*\nChecked .*\nPrepared/s,
+    );
   });
 
   it("`consul migrate back` names the settings that Consul refuses", async () => {
