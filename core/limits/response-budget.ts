@@ -104,7 +104,7 @@ export class ResponseBudget {
     return true;
   }
 
-  /** Resolves when room for the response is reserved. Rejects with `rate-limited` or `cancelled`. */
+  /** Resolves when the response has room. Rejects with `rate-limited` or `cancelled`. */
   async waitForRoom(response: ArrivingResponse, cancel: Cancel | undefined): Promise<void> {
     const { method } = response;
     const claim = this.#claims.get(response) as Claim;

@@ -1,4 +1,4 @@
-/** The limits that an operator sets take effect, and each refusal names the setting that lifts it. */
+/** Configured limits take effect, and each refusal names the setting that lifts it. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { assert, describe, it } from "../support/harness.ts";

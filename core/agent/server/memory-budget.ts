@@ -168,8 +168,8 @@ export class MemoryBudget {
 
   /**
    * Call this on every server after each few hundred KiB of a restore. When the process has 80 % of
-   * its memory, JavaScriptCore marks the whole heap for each few MiB of garbage, and a restore would
-   * spend most of its time on that. Collecting the young generation first prevents it.
+   * its memory, JavaScriptCore marks the whole heap for each few MiB of garbage, and a restore
+   * would spend most of its time on that. Collecting the young generation first prevents it.
    */
   onRestoreProgress(): void {
     const { memory } = this.#options;
