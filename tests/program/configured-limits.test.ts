@@ -1,8 +1,10 @@
 /** Configured limits take effect, and each refusal names the setting that lifts it. */
 import { once } from "node:events";
 import { connect } from "node:net";
+import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
+import { root, temporaryFolder } from "../support/system.ts";
 
 async function withAgent(hcl: string, act: (agent: RunningAgent) => Promise<void>, mebibytes = 16_384): Promise<void> {
   const agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`], env: { CONSUL_MEMORY_MIB: String(mebibytes) } });
@@ -65,4 +67,13 @@ describe("configured limits", () => {
         (await agent.request("GET", "/v1/status/leader", undefined, { "X-Long": "x".repeat(length) })).status;
       assert.deepEqual([await statusFor(2_000_000), await statusFor(2_010_000)], [200, 431]);
     }));
+});
+
+describe("a snapshot that is too large for the memory", () => {
+  it("`consul agent -restore` warns if the servers would refuse writes after the restore", async () => {
+    const file = join(root, "tests/vectors/consul-1.21/snapshots/1.21-plain.snap");
+    const args = ["-server", "-bootstrap", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, `-restore=${file}`];
+    const ready = /The data needs about 71 MiB of memory, and with 70 MiB/;
+    await (await RunningAgent.start({ args, env: { CONSUL_MEMORY_MIB: "70" }, ready })).stop();
+  });
 });

@@ -39,7 +39,7 @@ describe("large responses at a client agent", () => {
     assert.ok(attempts > large.length && attempts < 2 * large.length, `${attempts} attempts`);
     assert.deepEqual(
       lines.map((line) => line.split(",")[0]),
-      ["warn: Delaying reads"],
+      ["info: adding server", "warn: Delaying reads"],
     );
   });
 
