@@ -11,6 +11,9 @@
  *   the server's `request_limits` refuse the call      nothing was done: again, with backoff
  *   anything else the server says                      its answer
  *
+ * A write that was sent to a silent server cannot be repeated, and hangs until gossip reports the
+ * failure. So a write pings its server first, unless that has responded a moment ago.
+ *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
@@ -27,11 +30,20 @@ import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, dialPrefix, messageOf, noKnownServersMessage, noLeader, rejected } from "../../types/errors.ts";
+import {
+  AgentError,
+  dialPrefix,
+  hasErrorCode,
+  messageOf,
+  noKnownServersMessage,
+  noLeader,
+  rejected,
+} from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { isCurrent, type MonitoredRead, type ServerMonitor } from "./server-monitor.ts";
+import type { SilenceDetector } from "./silence-detector.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;
@@ -39,6 +51,7 @@ export interface ServerCallsOptions {
   readonly monitor: Pick<ServerMonitor, "add" | "suspect" | "onOutage">;
   /** By default, responses have no limit. */
   readonly responses?: ResponseBudget | undefined;
+  readonly silence: Pick<SilenceDetector, "onCall">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -58,6 +71,8 @@ export interface ServerCall {
   readonly args: Encodable;
   /** True if the call changes nothing, so that it may happen twice. */
   readonly isRead: boolean;
+  /** True if the server may hold the call until something changes. */
+  readonly isBlocking?: boolean;
   /** True for a read that only a current server of this agent's datacenter can answer. */
   readonly needsLeader?: boolean;
   /** True for such a read if it is consistent and does not block. An outage ends it early. */
@@ -75,6 +90,8 @@ const heldMin: Millis = 1000;
 /** The maximum number of attempts, however long the hold timeout is. */
 const attemptsMax = 100;
 const noRoom = new AgentError("rate-limited", { message: "Too little memory is left for the response" });
+/** A write needs no ping if its server has responded within this time. */
+const responseAgeMax: Millis = 250;
 
 export class ServerCalls {
   readonly #options: ServerCallsOptions;
@@ -122,8 +139,8 @@ export class ServerCalls {
 
   /** Rejects with `noRoom` if it has dropped the response. */
   async #tryServers<Reply>(call: ServerCall, readBody: ReadBody<Reply>, response: ArrivingResponse): Promise<Reply> {
-    const { method, args, isRead, needsLeader = false, failsFast, timeout, cancel } = call;
-    const { client, servers, monitor, clock, random, logger, holdTimeout, rejectReason } = this.#options;
+    const { method, args, isRead, isBlocking = false, needsLeader = false, failsFast, timeout, cancel } = call;
+    const { client, servers, monitor, silence, clock, random, logger, holdTimeout, rejectReason } = this.#options;
     const responses = this.#responses;
     const onReceived = (length: number): void => {
       if (!responses.take(response, length)) throw noRoom;
@@ -142,7 +159,9 @@ export class ServerCalls {
       if (server === undefined) throw noServersError();
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
-      const read = isRead ? monitor.add(server, { needsLeader, failsFast, begun, cancel }) : undefined;
+      const needsPing = !isRead && rejectReason === undefined && !servers.hasRespondedSince(server, sentAt - responseAgeMax);
+      const pingFailure = needsPing ? await this.#ping(server, { begun, timeout, cancel }) : undefined;
+      const read = isRead ? monitor.add(server, { needsLeader, isBlocking, failsFast, begun, cancel }) : undefined;
       const readReply: ReadBody<Reply> = (reader, onStreaming) =>
         readBody(reader, () => {
           onStreaming?.();
@@ -152,6 +171,8 @@ export class ServerCalls {
           responses.release(response);
         });
       try {
+        if (pingFailure !== undefined) throw pingFailure.error;
+        if (!isBlocking) silence.onCall(server);
         const options = { timeout, cancel: read?.cancel ?? cancel, onReceived };
         const reply = await client.receive(server.address, method, args, readReply, options);
         read?.release();
@@ -161,7 +182,7 @@ export class ServerCalls {
         read?.release();
         if (error === noRoom) throw error;
         responses.release(response);
-        const failure = explainOutcome(read, server) ?? explain(error);
+        const failure = pingFailure ?? explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
@@ -201,7 +222,7 @@ export class ServerCalls {
     const { client, servers, monitor, clock } = this.#options;
     const server = servers.first();
     if (server === undefined) return undefined;
-    const read = monitor.add(server, { needsLeader: true, begun: clock.monotonic(), cancel });
+    const read = monitor.add(server, { needsLeader: true, isBlocking: true, begun: clock.monotonic(), cancel });
     const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
     const ended = client.receive(server.address, method, args, readAll, { cancel: read.cancel }).catch((error: unknown) => {
       throw explainOutcome(read, server)?.error ?? error;
@@ -218,6 +239,30 @@ export class ServerCalls {
   avoid(name: string): void {
     const server = this.#options.servers.first();
     if (server?.name === name) this.#options.servers.failed(server);
+  }
+
+  /** Resolves with undefined if the server answers the ping. */
+  async #ping(
+    server: KnownServer,
+    { begun, timeout, cancel }: Pick<ServerCall, "timeout" | "cancel"> & { readonly begun: Millis },
+  ): Promise<Failure | undefined> {
+    const { client, servers, monitor, silence } = this.#options;
+    const read = monitor.add(server, { needsLeader: false, isBlocking: false, begun, cancel });
+    silence.onCall(server);
+    try {
+      await client.call(server.address, "Status.Ping", {}, { timeout, cancel: read.cancel });
+      servers.markResponsive(server);
+      return undefined;
+    } catch (error) {
+      const failure = explainOutcome(read, server) ?? explain(error);
+      // The write has not been sent, so another server can get it.
+      if (failure.kind === "lost") return { kind: "undone", error: failure.error };
+      // A server that is behind refuses pings, but still passes writes on to its leader.
+      const isRefusal = read.outcome === undefined && hasErrorCode(error, "no-leader");
+      return isRefusal ? undefined : failure;
+    } finally {
+      read.release();
+    }
   }
 
   /**
@@ -260,7 +305,7 @@ function withoutBlocking(call: ServerCall): ServerCall {
   const args = new Map<string, Encodable>(isMap(call.args) ? call.args : Object.entries(call.args ?? {}));
   // A time of 0 would mean the server's default.
   if (args.has("MinQueryIndex")) args.set("MaxQueryTime", nanoseconds(1));
-  return { ...call, args };
+  return { ...call, args, isBlocking: false };
 }
 
 interface Failure {
