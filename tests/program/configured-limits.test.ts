@@ -26,6 +26,8 @@ async function watchWithLongHeaders(agent: RunningAgent, count: number): Promise
     statuses.push(status.catch(() => 0).finally(() => socket.destroy()));
     const request = `GET /v1/kv/key?index=${index} HTTP/1.1\r\nHost: localhost\r\nX: ${"x".repeat(1_000_000)}\r\n\r\n`;
     await new Promise((resolve) => socket.write(request, resolve));
+    // The limit applies to the next connection, so the agent must have read this request by then.
+    await agent.request("GET", "/v1/status/leader");
   }
   return statuses;
 }
@@ -33,13 +35,13 @@ async function watchWithLongHeaders(agent: RunningAgent, count: number): Promise
 describe("configured limits", () => {
   it("an address without a token is refused beyond 256 MiB, and the log names the setting that lifts this", () =>
     withAgent("", async (agent) => {
-      await watchWithLongHeaders(agent, 50);
+      await watchWithLongHeaders(agent, 60);
       await agent.said(/without a credential\. Send an ACL token, or raise limits\.http_max_conns_per_client/);
     }));
 
   it("a higher http_max_conns_per_client lets an address use more than 256 MiB", () =>
     withAgent("limits { http_max_conns_per_client = 400 }", async (agent) => {
-      const statuses = await watchWithLongHeaders(agent, 50);
+      const statuses = await watchWithLongHeaders(agent, 60);
       await agent.request("PUT", "/v1/kv/key", "2");
       assert.deepEqual(new Set(await Promise.all(statuses)), new Set([200]));
     }));
@@ -48,7 +50,7 @@ describe("configured limits", () => {
     withAgent(
       "",
       async (agent) => {
-        await watchWithLongHeaders(agent, 12);
+        await watchWithLongHeaders(agent, 20);
         await agent.said(/too little memory is left for their client\. .*CONSUL_MEMORY_MIB/);
       },
       256,
