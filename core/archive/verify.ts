@@ -1,5 +1,6 @@
 /** Reads the state inside an archive and verifies it, for a restore and for the command line. */
 
+import type { StateSize } from "../api/state-size.ts";
 import { SnapshotReader } from "../catalog/snapshot/snapshot.ts";
 import { Tables } from "../catalog/tables/tables.ts";
 import { Watches } from "../catalog/tables/watch.ts";
@@ -14,7 +15,6 @@ import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { type StoredRecord, visitRecords } from "./inspect.ts";
 import { type StateSummary, scanState, translateState } from "./read-state.ts";
-import type { StateSize } from "./state-size.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */
 export type ArchiveSource = () => AsyncIterable<Bytes>;

@@ -57,7 +57,3 @@ export class BudgetLog {
     this.#options.logger.log(logLevels[state], this.#messages[state], fields);
   }
 }
-
-export function inMebibytes(bytes: number): string {
-  return `${Math.round(bytes / 2 ** 20)} MiB`;
-}

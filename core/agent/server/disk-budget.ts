@@ -17,7 +17,9 @@
  * Only another program, or growth that the leader cannot refuse, leads beyond the first row. A
  * server that does not report its disk is assumed to have room.
  */
+
 import type { ClusterHealth, ServerDisk } from "../../api/autopilot.ts";
+import { capacityForState, inMebibytes, logBytesMin, logOverheadBytes, logShareBytesMin } from "../../api/requirements.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
@@ -29,13 +31,9 @@ import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { diskState } from "../../types/thresholds.ts";
-import { BudgetLog, inMebibytes, limitRetention, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, withoutGrowth } from "./budget.ts";
 
 const mebibyte = 1024 * 1024;
-/** A store drops its log in whole files, and extends the last one ahead of its records. */
-const logOverheadBytes = 5 * mebibyte;
-const logShareBytesMin = mebibyte;
-const logBytesMin = logOverheadBytes + logSharesMax * logShareBytesMin;
 /** With a share of this size, and of that of a snapshot, Raft's usual limits are the lower ones. */
 const logShareBytesMax = 64 * mebibyte;
 /** The log goes on while a snapshot is saved. */
@@ -273,11 +271,6 @@ function logShareOf({ freeBytes, usedBytes }: DiskSpace, stateBytes: number): nu
 function missingToCompact(disk: DiskSpace, stateBytes: number): number {
   const capacity = disk.freeBytes + disk.usedBytes;
   return Math.max(2 * stateBytes + logBytesMin - capacity, stateBytes + snapshotMarginBytes - spareOf(disk));
-}
-
-/** Two snapshots, and a log as large as the state. A shorter one would need too many snapshots. */
-export function capacityForState(stateBytes: number): number {
-  return 3 * stateBytes + logBytesMin;
 }
 
 /** The bytes that a disk lacks for a state of this size to grow. Negative: to spare. */

@@ -16,9 +16,10 @@
  * that a majority announces: a server that lagged behind may have accepted an outdated one.
  */
 
+import { describeMemoryShortage, requirementsOf } from "../../api/requirements.ts";
+import { StateSize } from "../../api/state-size.ts";
 import type { Archiver } from "../../archive/archive.ts";
 import { archiveBytesMax, readArchive } from "../../archive/format.ts";
-import { StateSize } from "../../archive/state-size.ts";
 import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
@@ -37,7 +38,6 @@ import type { QueryCache } from "./blocking-queries.ts";
 import { isFirstStart, markAsProconsul } from "./raft/foreign-log.ts";
 import type { InitialRaftState, RaftNode } from "./raft/raft-node.ts";
 import { readTimeout } from "./read-barrier.ts";
-import { describeMemoryShortage, requirementsOf } from "./requirements.ts";
 
 /** How long the agents in the snapshot have to find the new servers. They try every 30 seconds. */
 const rejoinTimeout: Millis = 300_000;

@@ -8,6 +8,7 @@
  * Collections stop the thread, so they are forced only where the figure decides something.
  */
 
+import { countedSizes, inMebibytes } from "../../api/requirements.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
@@ -19,7 +20,7 @@ import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
-import { BudgetLog, inMebibytes, limitRetention, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** Garbage is collected at this share of the budget, because some engines know no limit. */
@@ -294,15 +295,6 @@ export class MemoryBudget {
     const state = used / limit >= fullShare ? "full" : used / limit >= warningShare ? "low" : "ok";
     this.#stateLog.note(state, { used: inMebibytes(used), limit: inMebibytes(limit) });
   }
-}
-
-/**
- * The sizes that count against the budget, for data that takes `live`. It counts twice what the
- * reserve would not cover in a restore. The heap has little reserve, so that is its indexes. Of
- * values there are four copies: two states, the uploaded file and its chunks.
- */
-export function countedSizes(live: MemorySizes, { indexes, values }: Catalog["unsharedBytes"]): MemorySizes {
-  return { heap: live.heap + indexes, total: live.total + values };
 }
 
 function growthOf(bytes: number): number {

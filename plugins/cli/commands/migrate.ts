@@ -2,9 +2,9 @@
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
 
-import { requirementsOf } from "../../../core/agent/server/requirements.ts";
+import { requirementsOf } from "../../../core/api/requirements.ts";
+import { StateSize } from "../../../core/api/state-size.ts";
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/archive/format.ts";
-import { StateSize } from "../../../core/archive/state-size.ts";
 import {
   dryRunRestore,
   formatDroppedRecords,

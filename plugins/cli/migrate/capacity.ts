@@ -1,7 +1,6 @@
 /** Whether the data of a move fits into the memory of a server. */
 
-import { inMebibytes } from "../../../core/agent/server/budget.ts";
-import { describeMemoryShortage, type ServerRequirements } from "../../../core/agent/server/requirements.ts";
+import { describeMemoryShortage, inMebibytes, type ServerRequirements } from "../../../core/api/requirements.ts";
 import { unlimitedMemory } from "../../../core/limits/memory-shares.ts";
 import type { CliContext } from "../context.ts";
 

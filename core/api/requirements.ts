@@ -1,15 +1,13 @@
 /**
  * Predicts what a server will need for the state of a snapshot, before a step that is hard to undo.
- * Only the size of the state in memory is an estimate. The rules are those of the server's budgets.
+ * Only the size of the state in memory is an estimate. The server's budgets use these rules, too.
  */
-import type { StateSize } from "../../archive/state-size.ts";
-import { unsharedBytesOf } from "../../catalog/catalog.ts";
-import { limitsForData } from "../../limits/memory-shares.ts";
-import type { MemorySizes } from "../../ports/memory.ts";
-import { memoryUsageThresholds } from "../../types/thresholds.ts";
-import { inMebibytes } from "./budget.ts";
-import { capacityForState } from "./disk-budget.ts";
-import { countedSizes } from "./memory-budget.ts";
+import { type Catalog, unsharedBytesOf } from "../catalog/catalog.ts";
+import { limitsForData } from "../limits/memory-shares.ts";
+import type { MemorySizes } from "../ports/memory.ts";
+import { logSharesMax } from "../raft/snapshots.ts";
+import { memoryUsageThresholds } from "../types/thresholds.ts";
+import type { StateSize } from "./state-size.ts";
 
 const mebibyte = 1024 * 1024;
 /** The heap of a server without data. */
@@ -17,6 +15,10 @@ const idleBytes = 20 * mebibyte;
 /** The heap that a row and a key take besides their content, as measured on Node and Bun. */
 const rowOverheadBytes = 160;
 const keyOverheadBytes = 96;
+/** A store drops its log in whole files, and extends the last one ahead of its records. */
+export const logOverheadBytes = 5 * mebibyte;
+export const logShareBytesMin = mebibyte;
+export const logBytesMin = logOverheadBytes + logSharesMax * logShareBytesMin;
 
 export interface ServerRequirements {
   /** With less, the leader refuses writes that add data. */
@@ -47,4 +49,22 @@ export function describeMemoryShortage(
   if (limits.total < memoryMin.total) return describe("memory", "total");
   if (limits.heap < memoryMin.heap) return `${describe("heap memory", "heap")} (--max-old-space-size)`;
   return undefined;
+}
+
+/**
+ * The sizes that count against the budget, for data that takes `live`. It counts twice what the
+ * reserve would not cover in a restore. The heap has little reserve, so that is its indexes. Of
+ * values there are four copies: two states, the uploaded file and its chunks.
+ */
+export function countedSizes(live: MemorySizes, { indexes, values }: Catalog["unsharedBytes"]): MemorySizes {
+  return { heap: live.heap + indexes, total: live.total + values };
+}
+
+/** Two snapshots, and a log as large as the state. A shorter one would need too many snapshots. */
+export function capacityForState(stateBytes: number): number {
+  return 3 * stateBytes + logBytesMin;
+}
+
+export function inMebibytes(bytes: number): string {
+  return `${Math.round(bytes / 2 ** 20)} MiB`;
 }

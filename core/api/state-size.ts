@@ -1,7 +1,6 @@
 import type { StateCounts } from "../catalog/catalog.ts";
 import { sizeOf } from "../catalog/model/size.ts";
 import type { KvRow } from "../catalog/snapshot/snapshot.ts";
-import type { Row } from "./consul-records.ts";
 
 /** Adds up the size of the state in an archive, while a dry run of a restore reads it. */
 export class StateSize implements StateCounts {
@@ -15,7 +14,7 @@ export class StateSize implements StateCounts {
   /** The size of the state in a server's own snapshot. */
   snapshotBytes = 0;
 
-  add([table, row]: Row): void {
+  add([table, row]: readonly [string, unknown]): void {
     if (table === "kv" || table === "history") {
       const [key, value] = row as KvRow;
       this.#addKey(key);
