@@ -1,11 +1,13 @@
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
+import { lazyBuiltin } from "../node-api/builtin.ts";
 import { processMemoryLimit } from "../node-api/memory.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { createDatagrams } from "./datagrams.ts";
 
 /** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */
 declare const Bun: { shrink?(): void; gc(isSynchronous: boolean): void };
+const jsc = lazyBuiltin<{ edenGC(): number }>("bun:jsc");
 
 /**
  * The runtime on Bun. Only datagrams and memory are its own; the other ports are node-api's, which
@@ -32,5 +34,6 @@ function createMemory(host: Host): Memory {
       return { heap: heapUsedBytes, total: heapUsedBytes };
     },
     collect: () => Bun.gc(true),
+    collectYoung: () => void jsc().edenGC(),
   };
 }
