@@ -56,6 +56,11 @@ export function findHelm(): Found {
   return findAmongPeers(["kubernetes/bin/helm"], "Helm is not there (scripts/peers/kubernetes --helm brings it)");
 }
 
+/** Like {@link findPeer}, for the store that the benchmark compares with. */
+export function findEtcd(): Found {
+  return findAmongPeers(["kubernetes/bin/etcd"], "etcd is not there (scripts/peers/kubernetes brings it)");
+}
+
 /** Like {@link findPeer}, for the program that checks the rules of Prometheus. */
 export function findPromtool(): Found {
   return findAmongPeers(["bin/promtool"], "promtool is not there (scripts/peers/promtool brings it)");

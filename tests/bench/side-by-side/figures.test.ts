@@ -16,6 +16,15 @@ describe("benchmark comparison figures", () => {
     assert.equal(figures.table(["node", "bun", "Consul"], "Consul").split("\n")[2], "| lost (count) | 4 | 0 | 0 | – | – |");
   });
 
+  it("Figures.table() shows a ratio to each of several peers, and none between the peers", () => {
+    const figures = new Figures();
+    for (const [subject, value] of Object.entries({ bun: 100, Consul: 200, etcd: 400 }))
+      figures.add(subject, { name: "peak", unit: "MiB", value });
+    const [head, , row] = figures.table(["bun", "Consul", "etcd"], "Consul", "etcd").split("\n");
+    assert.equal(head, "|  | bun | Consul | etcd | bun : Consul | bun : etcd |");
+    assert.equal(row, "| peak (MiB) | 100 | 200 | 400 | 0.50 | 0.25 |");
+  });
+
   it("Figures.table() shows medians, each runtime's ratio to Consul, and gaps for missing measurements", () => {
     const figures = new Figures();
     for (const value of [900, 1000, 5000]) figures.add("node", { name: "put", unit: "/s", value });

@@ -45,19 +45,18 @@ export class Figures {
     return row?.unit === "count" && values.length > 0 ? Math.max(...values) : median(values);
   }
 
-  /** Returns a Markdown table with the median of each subject, and its ratio to the peer's. */
-  table(subjects: readonly string[], peer: string): string {
-    const ours = subjects.filter((subject) => subject !== peer);
+  /** Returns a Markdown table with the median of each subject, and its ratios to the peers'. */
+  table(subjects: readonly string[], ...peers: readonly string[]): string {
+    const ours = subjects.filter((subject) => !peers.includes(subject));
+    const pairs = peers.flatMap((peer) => ours.map((subject) => ({ subject, peer })));
     const lines = [
-      ["", ...subjects, ...ours.map((subject) => `${subject} : ${peer}`)],
-      ["---", ...subjects.map(() => "---:"), ...ours.map(() => "---:")],
+      ["", ...subjects, ...pairs.map(({ subject, peer }) => `${subject} : ${peer}`)],
+      ["---", ...subjects.map(() => "---:"), ...pairs.map(() => "---:")],
     ];
     for (const title of this.#rows.keys()) {
       const middle = (subject: string): number | undefined => this.shown(title, subject);
-      const peers = middle(peer);
-      const ratios = ours.map((subject) => {
-        const own = middle(subject);
-        const times = own === undefined || peers === undefined ? Number.NaN : own / peers;
+      const ratios = pairs.map(({ subject, peer }) => {
+        const times = (middle(subject) ?? Number.NaN) / (middle(peer) ?? Number.NaN);
         return Number.isFinite(times) ? times.toFixed(2) : missing;
       });
       lines.push([title, ...subjects.map((subject) => readable(middle(subject))), ...ratios]);

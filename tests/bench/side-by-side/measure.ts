@@ -13,6 +13,7 @@ import { churn } from "./churn.ts";
 import { client } from "./client.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
+import { besideEtcd } from "./etcd/workload.ts";
 import { fairness } from "./fairness.ts";
 import { fetchByName } from "./fetch.ts";
 import type { Figure } from "./figures.ts";
@@ -58,6 +59,7 @@ const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGene
   acl,
   fairness,
   cluster,
+  etcd: besideEtcd,
   fleet,
   quiet,
   scale: atScale,

@@ -5,6 +5,8 @@ import { RunningAgent, request, temporaryFolder } from "../../support/program.ts
 export interface BenchOptions {
   /** The command that starts an agent. */
   readonly command: string;
+  /** True if `command` is etcd, which only the family `etcd` measures. */
+  readonly isEtcd: boolean;
   /** The real Consul of this comparison. */
   readonly consul: string;
   /** The duration of each period of load. */

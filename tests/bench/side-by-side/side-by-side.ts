@@ -15,7 +15,7 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../../core/types/errors.ts";
-import { findPeer } from "../../support/peer.ts";
+import { findEtcd, findPeer } from "../../support/peer.ts";
 import { root } from "../../support/system.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
@@ -46,6 +46,7 @@ const families = [
   "acl",
   "fairness",
   "cluster",
+  "etcd",
   "fleet",
   "quiet",
   "scale",
@@ -202,6 +203,7 @@ if (given.plot !== undefined && !measured.includes("production-cluster")) refuse
 const subjects = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(",")).map(buildSubject);
 const original = consulSubject(given.consul);
 subjects.push(original);
+const etcd = measured.includes("etcd") ? etcdSubject() : undefined;
 
 function buildSubject(name: string): Subject {
   const runtime = name.replace(/-executable$/, "");
@@ -226,6 +228,17 @@ function consulSubject(path: string | undefined): Subject {
   return { name: peerName, command, environment: { CONSUL_RUNTIME: "", ...(hasGrpcTls && { TEST_GRPC_TLS_PORT: "1" }) } };
 }
 
+function etcdSubject(): Subject {
+  if ("missing" in findEtcd()) spawnSync(join(root, "scripts/peers/kubernetes"), { stdio: ["ignore", 2, 2] });
+  const peer = findEtcd();
+  if ("missing" in peer) refuse(peer.missing);
+  return { name: "etcd", command: peer.path, environment: {} };
+}
+
+function subjectsOf(family: FamilyName): readonly Subject[] {
+  return family === "etcd" && etcd !== undefined ? [...subjects, etcd] : subjects;
+}
+
 interface Measurement {
   readonly family: FamilyName;
   readonly scale: number;
@@ -244,23 +257,28 @@ function measurementsOf(family: FamilyName): Measurement[] {
 }
 
 const figures = new Figures();
+/** The family `etcd` has one more subject, and so a table of its own. */
+const figuresBesideEtcd = new Figures();
 let failures = 0;
 
 async function* measureAndReport(round: number, { family, scale, prefix }: Measurement, subject: Subject): AsyncGenerator<void> {
   if (interrupted || (family === "scale" && subject.name === peerName)) return;
   console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
-  const take = (figure: Figure): void => figures.add(subject.name, { ...figure, name: prefix + figure.name });
-  const failure = yield* measure(family, subject, { consul: original.command, seconds, scale, seed, warmUpSeconds }, take);
+  const table = family === "etcd" ? figuresBesideEtcd : figures;
+  const take = (figure: Figure): void => table.add(subject.name, { ...figure, name: prefix + figure.name });
+  const conditions = { isEtcd: subject === etcd, consul: original.command, seconds, scale, seed, warmUpSeconds };
+  const failure = yield* measure(family, subject, conditions, take);
   if (failure === undefined || interrupted) return;
   failures++;
   console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
 }
 
 for (let round = 1; round <= rounds; round++) {
-  // Each round begins with another subject, so that none always has idle clusters beside it.
-  const first = (round - 1) % subjects.length;
-  const order = [...subjects.slice(first), ...subjects.slice(0, first)];
   for (const measurement of measured.flatMap(measurementsOf)) {
+    // Each round begins with another subject, so that none always has idle clusters beside it.
+    const compared = subjectsOf(measurement.family);
+    const first = (round - 1) % compared.length;
+    const order = [...compared.slice(first), ...compared.slice(0, first)];
     const all = order.map((subject) => measureAndReport(round, measurement, subject));
     if (given["warm-up-together"]) {
       for (const one of all) await one.next();
@@ -270,7 +288,8 @@ for (let round = 1; round <= rounds; round++) {
   }
 }
 const names = subjects.map(({ name }) => name);
-console.log(figures.table(names, peerName));
+if (measured.some((family) => family !== "etcd")) console.log(figures.table(names, peerName));
+if (etcd !== undefined) console.log(`\n${figuresBesideEtcd.table([...names, etcd.name], peerName, etcd.name)}`);
 if (given.plot !== undefined) {
   const pointsOf = (name: string) =>
     productionScales.flatMap((scale) => {
