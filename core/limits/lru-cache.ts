@@ -1,40 +1,49 @@
 /**
  * A map that evicts its least recently used entries. A hit allocates nothing.
  *
- * With `probationMax`, it resists ever new keys as 2Q does (Johnson and Shasha, 1994). Insertions
- * do all the work, so there is no timer.
+ * With `a1inMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low Overhead High
+ * Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys which are read
+ * only once take little memory. Without it, every entry begins in Am.
  *
- *   new key ──► probation ──idle──► evicted, its hash is kept ──set again──► protected
+ *   new key ──► A1in, a short FIFO ──evicted──► A1out, hashes only ──set again──► Am, an LRU list
+ *
+ * A hit in A1in has no effect, because it is likely a correlated reference: one of the several
+ * lookups of one request, or of one short-lived client. Unlike in the paper, A1in keeps its limit
+ * while the cache has room, because the aim is to leave that memory unused.
  */
 
 import type { Millis } from "../types/ids.ts";
 import type { CacheBudget } from "./cache-budget.ts";
 
-const probationIdleMax: Millis = 10_000;
+/** A1in is also limited in bytes: to `a1inMax` values of this size. */
+const a1inValueBytes = 8192;
 /** Longer than a blocking query waits by default. */
 const idleMaxDefault: Millis = 900_000;
-/** More than one, so that the cache shrinks after a burst. */
-const expiredAtOnceMax = 4;
-/** Keys with the same slot overwrite each other's hash, which costs one more miss. */
-const hashSlotsPerEntry = 4;
+/** A1out has two slots for each entry of a full cache, so that few buckets overflow before that. */
+const a1outSlotsPerEntry = 2;
+const slotsPerBucket = 8;
 
 export interface LruCacheOptions<Value> {
   readonly budget?: CacheBudget | undefined;
   readonly bytesMax?: number;
   /** The approximate memory of an entry, besides its key and the bytes given to `set`. */
   readonly entryBytes?: number;
-  /** So many entries stay on probation however idle they are. Needs `budget`, for the time. */
-  readonly probationMax?: number;
-  /** Protected entries expire after this time without use, while those on probation expire. */
+  /** The number of entries in A1in, which the paper calls Kin. */
+  readonly a1inMax?: number;
+  /**
+   * While A1in overflows, entries of Am expire after this time without use. So there is no timer.
+   * Needs `budget`, for the time.
+   */
   readonly idleMax?: Millis;
-  /** An idle entry for which this returns false counts as used. Bounds still evict it. */
-  readonly mayExpire?: (value: Value) => boolean;
+  /** An entry for which this returns true stays in its queue. Only the bounds evict it. */
+  readonly isNeeded?: (value: Value) => boolean;
   readonly onEvicted?: (value: Value, key: string | number) => void;
 }
 
 interface Link<Key, Value> {
   readonly key: Key;
-  readonly hasReturned: boolean;
+  /** True if it belongs in Am, whatever later calls of `set` say. */
+  readonly wasAdmitted: boolean;
   value: Value;
   bytes: number;
   usedAt: Millis;
@@ -43,18 +52,23 @@ interface Link<Key, Value> {
   newer: Link<Key, Value> | undefined;
 }
 
-type Queue<Key, Value> = Record<"oldest" | "newest", Link<Key, Value> | undefined> & { size: number };
+interface Queue<Key, Value> {
+  oldest: Link<Key, Value> | undefined;
+  newest: Link<Key, Value> | undefined;
+  size: number;
+  bytes: number;
+}
 
 export class LruCache<Key extends string | number, Value> {
   readonly #links = new Map<Key, Link<Key, Value>>();
-  readonly #probation: Queue<Key, Value> = { oldest: undefined, newest: undefined, size: 0 };
-  readonly #protected: Queue<Key, Value> = { oldest: undefined, newest: undefined, size: 0 };
+  readonly #a1in: Queue<Key, Value> = { oldest: undefined, newest: undefined, size: 0, bytes: 0 };
+  readonly #am: Queue<Key, Value> = { oldest: undefined, newest: undefined, size: 0, bytes: 0 };
+  /** Allocated at the first eviction, which a quiet agent never reaches. */
+  #a1out: KeyHashes | undefined;
   readonly #sizeMax: number;
   readonly #options: LruCacheOptions<Value>;
   readonly #budget: CacheBudget | undefined;
-  #expiredHashes: Uint32Array | undefined;
   #lastSet: Key | undefined;
-  #bytes = 0;
 
   constructor(sizeMax: number, options: LruCacheOptions<Value> = {}) {
     this.#sizeMax = sizeMax;
@@ -68,39 +82,41 @@ export class LruCache<Key extends string | number, Value> {
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#a1in.bytes + this.#am.bytes;
   }
 
   /** Counts as a use. */
   get(key: Key): Value | undefined {
     const link = this.#links.get(key);
-    // Without insertions the budget's time stands still, and an entry in use would look idle.
-    if (link?.queue === this.#probation && this.#exceedsProbationMax()) this.#budget?.readClock();
-    if (link !== undefined) this.#append(this.#unlink(link), link.queue);
+    if (link?.queue === this.#am) this.#move(link, this.#am);
     return link?.value;
   }
 
-  /** Returns `value`. A replacement does not count as a use. `isProtected` skips probation. */
-  set(key: Key, value: Value, valueBytes = 0, isProtected = false): Value {
+  /** Returns `value`. A replacement does not count as a use. `isAdmitted` skips A1in. */
+  set(key: Key, value: Value, valueBytes = 0, isAdmitted = false): Value {
     const { entryBytes = 0, bytesMax = Number.POSITIVE_INFINITY } = this.#options;
     this.#budget?.readClock();
     const link = this.#links.get(key) ?? this.#add(key, value);
-    const queue = isProtected || link.hasReturned ? this.#protected : this.#probation;
-    if (queue !== link.queue) this.#append(this.#unlink(link), queue);
+    const queue = isAdmitted || link.wasAdmitted ? this.#am : this.#a1in;
+    if (queue !== link.queue) this.#move(link, queue);
     const bytes = entryBytes + String(key).length + valueBytes;
-    this.#bytes += bytes - link.bytes;
+    queue.bytes += bytes - link.bytes;
     link.bytes = bytes;
     link.value = value;
     this.#lastSet = key;
-    for (let left = expiredAtOnceMax; left > 0 && this.#exceedsProbationMax(); left--) this.#expire();
-    while (this.size > this.#sizeMax || this.#bytes > bytesMax) if (!this.evict()) break;
+
+    this.#trimA1in();
+    while (this.size > this.#sizeMax || this.bytes > bytesMax) if (!this.evict()) break;
     this.#budget?.trim();
     return value;
   }
 
+  /** A key of Am goes to A1out, so that it need not earn its admission after each invalidation. */
   delete(key: Key): void {
     const link = this.#links.get(key);
-    if (link !== undefined) this.#bytes -= this.#unlink(link).bytes;
+    if (link === undefined) return;
+    if (link.queue === this.#am) this.#addToA1out(key);
+    this.#unlink(link);
     this.#links.delete(key);
     if (key === this.#lastSet) this.#lastSet = undefined;
   }
@@ -119,7 +135,7 @@ export class LruCache<Key extends string | number, Value> {
    * set last, because its reader may come back for it.
    */
   evict(isPinned = (_: Value, key: Key): boolean => key === this.#lastSet): boolean {
-    const [first, second] = [this.#probation.oldest, this.#protected.oldest].map((link) => {
+    const [first, second] = [this.#a1in.oldest, this.#am.oldest].map((link) => {
       while (link !== undefined && isPinned(link.value, link.key)) link = link.newer;
       return link;
     });
@@ -128,38 +144,53 @@ export class LruCache<Key extends string | number, Value> {
     return link !== undefined;
   }
 
-  #exceedsProbationMax(): boolean {
-    return this.#probation.size > (this.#options.probationMax ?? Number.POSITIVE_INFINITY);
-  }
-
   #add(key: Key, value: Value): Link<Key, Value> {
-    const hashes = this.#expiredHashes;
-    const hash = hashes === undefined ? 0 : hashOf(key);
-    const hasReturned = hashes?.[hash % hashes.length] === hash;
-    const link = { key, hasReturned, value, bytes: 0, usedAt: 0, queue: this.#probation, older: undefined, newer: undefined };
+    const wasAdmitted = this.#options.a1inMax === undefined || this.#a1out?.has(key) === true;
+    const queue = wasAdmitted ? this.#am : this.#a1in;
+    const link = { key, wasAdmitted, value, bytes: 0, usedAt: 0, queue, older: undefined, newer: undefined };
     this.#links.set(key, link);
-    this.#append(link, link.queue);
+    this.#append(link, queue);
     return link;
   }
 
-  #expire(): void {
-    for (const { oldest } of [this.#probation, this.#protected]) {
-      const idleMax = oldest?.queue === this.#probation ? probationIdleMax : (this.#options.idleMax ?? idleMaxDefault);
-      if (oldest === undefined || (this.#budget?.now ?? 0) - oldest.usedAt < idleMax) return;
-      if (this.#options.mayExpire?.(oldest.value) === false) {
-        this.get(oldest.key);
-        return;
-      }
-      const hash = hashOf(oldest.key);
-      this.#expiredHashes ??= new Uint32Array(hashSlotsPerEntry * this.#sizeMax);
-      this.#expiredHashes[hash % this.#expiredHashes.length] = hash;
-      this.#evict(oldest);
+  /** The newest entry stays however large it is, because its reader may come back for it. */
+  #trimA1in(): void {
+    const { a1inMax = 0, entryBytes = 0, idleMax = idleMaxDefault } = this.#options;
+    const bytesMax = a1inMax * (entryBytes + a1inValueBytes);
+    const a1in = this.#a1in;
+    // A1in can be much longer after its entries were needed. It then shrinks over several calls.
+    for (let evicted = 0; evicted < a1inMax && a1in.size > 1; evicted++) {
+      if (a1in.size <= a1inMax && a1in.bytes <= bytesMax) return;
+      if (!this.#evictUnlessNeeded(a1in.oldest as Link<Key, Value>)) return;
+      const { oldest } = this.#am;
+      if (oldest !== undefined && (this.#budget?.now ?? 0) - oldest.usedAt >= idleMax) this.#evictUnlessNeeded(oldest);
     }
   }
 
-  #evict({ key, value }: Link<Key, Value>): void {
+  /** Returns true if it has evicted the entry. */
+  #evictUnlessNeeded(link: Link<Key, Value>): boolean {
+    const isNeeded = this.#options.isNeeded?.(link.value) === true;
+    if (isNeeded) this.#move(link, link.queue);
+    else this.#evict(link);
+    return !isNeeded;
+  }
+
+  #evict({ key, value, queue }: Link<Key, Value>): void {
+    if (queue === this.#a1in) this.#addToA1out(key);
     this.delete(key);
     this.#options.onEvicted?.(value, key);
+  }
+
+  #addToA1out(key: Key): void {
+    if (this.#options.a1inMax === undefined) return;
+    this.#a1out ??= new KeyHashes(a1outSlotsPerEntry * this.#sizeMax);
+    this.#a1out.add(key);
+  }
+
+  /** Makes the entry the newest of `queue`. */
+  #move(link: Link<Key, Value>, queue: Queue<Key, Value>): void {
+    this.#unlink(link);
+    this.#append(link, queue);
   }
 
   #append(link: Link<Key, Value>, queue: Queue<Key, Value>): void {
@@ -171,19 +202,52 @@ export class LruCache<Key extends string | number, Value> {
     else queue.newest.newer = link;
     queue.newest = link;
     queue.size++;
+    queue.bytes += link.bytes;
   }
 
-  #unlink(link: Link<Key, Value>): Link<Key, Value> {
-    if (link.older === undefined) link.queue.oldest = link.newer;
-    else link.older.newer = link.newer;
-    if (link.newer === undefined) link.queue.newest = link.older;
-    else link.newer.older = link.older;
-    link.queue.size--;
-    return link;
+  #unlink({ queue, older, newer, bytes }: Link<Key, Value>): void {
+    if (older === undefined) queue.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) queue.newest = older;
+    else newer.older = older;
+    queue.size--;
+    queue.bytes -= bytes;
   }
 }
 
-/** FNV-1a. A forged collision only spares an entry its probation. */
+/** A set of keys with four bytes for each, however long they are. Each bucket is a FIFO. */
+class KeyHashes {
+  readonly #slots: Uint32Array;
+
+  constructor(slots: number) {
+    this.#slots = new Uint32Array(slotsPerBucket * Math.ceil(slots / slotsPerBucket));
+  }
+
+  has(key: string | number): boolean {
+    return this.#hasHash(hashOf(key));
+  }
+
+  add(key: string | number): void {
+    const hash = hashOf(key);
+    if (this.#hasHash(hash)) return;
+    const first = this.#bucketOf(hash);
+    this.#slots.copyWithin(first + 1, first, first + slotsPerBucket - 1);
+    this.#slots[first] = hash;
+  }
+
+  #hasHash(hash: number): boolean {
+    const first = this.#bucketOf(hash);
+    for (let at = first; at < first + slotsPerBucket; at++) if (this.#slots[at] === hash) return true;
+    return false;
+  }
+
+  /** Returns the first slot of the bucket. */
+  #bucketOf(hash: number): number {
+    return slotsPerBucket * (hash % (this.#slots.length / slotsPerBucket));
+  }
+}
+
+/** FNV-1a. A forged collision only admits an entry, as a second read would. */
 function hashOf(key: string | number): number {
   if (typeof key === "number") return key;
   let hash = 0x811c9dc5;

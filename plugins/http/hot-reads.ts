@@ -16,7 +16,7 @@ export const hotTargetBytesMax = 512;
 export type UrlToQueryCache = LruCache<string, SharedReplyRead>;
 
 export function createUrlToQueryCache(budget?: CacheBudget): UrlToQueryCache {
-  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, probationMax: 512 });
+  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, a1inMax: 512 });
 }
 
 export interface UrlWithIndexAndWait {

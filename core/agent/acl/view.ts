@@ -62,12 +62,13 @@ export class FilteredCatalogs {
 
   constructor(options: FilteredCatalogsOptions) {
     this.#options = options;
-    this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, probationMax: 256 });
-    const retention = { budget: options.cacheBudget, entryBytes: 256, probationMax: 2048 };
+    this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, a1inMax: 256 });
+    const retention = { budget: options.cacheBudget, entryBytes: 256 };
     // A waiting reader looks idle, and a hidden change could move a forgotten index.
     const results: Shown["results"] = new LruCache(shownMax, {
       ...retention,
-      mayExpire: ({ origin }) => origin.waiters === 0 && this.#versionOf(origin) !== origin.version,
+      a1inMax: 2048,
+      isNeeded: ({ origin }) => origin.waiters > 0 || this.#versionOf(origin) === origin.version,
     });
     // Without its floor, an index would stay below that of a reader who waits for it.
     this.#shown = { results, floors: new LruCache(shownMax, { ...retention, onEvicted: (_, key) => results.delete(`${key}`) }) };

@@ -34,7 +34,7 @@ export class CacheEntries<Entry extends CacheKey> {
   constructor(clock: Clock, budget: CacheBudget | undefined, onEvicted: (entry: Entry) => void = () => {}) {
     this.#clock = clock;
     this.#onEvicted = onEvicted;
-    const retention = { budget, bytesMax: cacheBytesMax, entryBytes: 8192, probationMax: 128, idleMax: Number.POSITIVE_INFINITY };
+    const retention = { budget, bytesMax: cacheBytesMax, entryBytes: 8192, a1inMax: 128, idleMax: Number.POSITIVE_INFINITY };
     this.#filled = new LruCache(cacheEntriesMax, { ...retention, onEvicted: (slot) => this.#evict(slot) });
   }
 
@@ -55,13 +55,16 @@ export class CacheEntries<Entry extends CacheKey> {
     return entry;
   }
 
-  /** Notes the size of an entry's value, and makes room. That may evict the entry itself. */
-  weigh(entry: Entry, valueBytes: number, isProtected: boolean): void {
+  /**
+   * Notes the size of an entry's value, and makes room. That may evict the entry itself.
+   * `isAdmitted` keeps an entry that was read only once, because it must answer during an outage.
+   */
+  weigh(entry: Entry, valueBytes: number, isAdmitted: boolean): void {
     const slot = this.#slotOf(entry);
     if (slot === undefined) return;
     this.#sweepLater();
     if (valueBytes + slot.id.length > cacheBytesMax) this.#evict(slot);
-    else this.#filled.set(slot.id, slot, valueBytes, isProtected);
+    else this.#filled.set(slot.id, slot, valueBytes, isAdmitted);
   }
 
   delete(entry: Entry): void {

@@ -13,7 +13,7 @@ interface Entry extends CacheKey {
   loading: Promise<unknown> | undefined;
   /** When the first load began that has not succeeded since. */
   wantedAt: Millis | undefined;
-  isProtected?: boolean;
+  isAdmitted?: boolean;
 }
 
 type Fetched<Value> = { readonly value: Value } & CacheMeta;
@@ -38,8 +38,8 @@ export class MaxAgeCache {
     const entry =
       this.#entries.get(secret, key) ??
       this.#entries.add({ secret, key, loaded: undefined, loading: undefined, wantedAt: undefined });
-    if (staleIfError > 0 && !entry.isProtected) {
-      entry.isProtected = true;
+    if (staleIfError > 0 && !entry.isAdmitted) {
+      entry.isAdmitted = true;
       if (entry.loaded?.value !== undefined) this.#entries.weigh(entry, sizeOf(entry.loaded.value), true);
     }
     const young = this.#youngerThan<Value>(maxAge, entry);
@@ -78,7 +78,7 @@ export class MaxAgeCache {
       const value = await load();
       entry.loaded = { value, at: this.#clock.monotonic() };
       entry.wantedAt = undefined;
-      this.#entries.weigh(entry, sizeOf(value), entry.isProtected === true && value !== undefined);
+      this.#entries.weigh(entry, sizeOf(value), entry.isAdmitted === true && value !== undefined);
       return value;
     } catch (error) {
       // These two are answers and no outages, so the old value must not stand in for them.

@@ -9,8 +9,8 @@
  *                           └─ nobody waits:   forget the entry
  *
  * An entry lives while somebody waits on it, or while it has an encoded response. The number of
- * encoded responses is limited. The least recently used ones go first. A waiter's memory is freed
- * as soon as it is answered, timed out or cancelled.
+ * encoded responses is limited. Those that were read only once go first, and then the least
+ * recently used ones. A waiter's memory is freed as soon as it is answered, timed out or cancelled.
  *
  * long-reads.ts makes the answers that take long. They are kept here like the others.
  *
@@ -108,7 +108,7 @@ export class QueryCache {
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
     const { renderedMax = renderedMaxDefault, renderedBytesMax: bytesMax = renderedBytesMaxDefault } = options.limits;
-    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, probationMax: 512 };
+    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, a1inMax: 512 };
     this.#rendered = new LruCache(renderedMax, { ...retention, onEvicted: (entry) => this.#evict(entry) });
   }
 
@@ -375,11 +375,10 @@ export class QueryCache {
   #store(entry: Entry, cached: CachedResult<object & { readonly bytes?: unknown }>): CachedResult<object> {
     const { rendered } = cached;
     entry.cached = cached;
-    const { key, view, isNegative } = entry.request;
+    const { key, isNegative } = entry.request;
     const bytes = typeof rendered.bytes === "number" ? rendered.bytes : defaultResponseBytes;
     if (isNegative?.(rendered)) this.#negative.set(key, entry);
-    // No change of a row ends the entry of a deleted name or of deleted permissions.
-    this.#rendered.set(key, entry, bytes, entry.found && view === undefined);
+    this.#rendered.set(key, entry, bytes);
     return cached;
   }
 

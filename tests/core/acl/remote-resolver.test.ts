@@ -31,6 +31,7 @@ function resolving(more: Partial<AclConfig> = {}) {
     servers.callCount++;
     if (servers.failure === "silence") return new Promise<never>(() => {});
     if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
+    if (given.startsWith("app-") && servers.grants) return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
     return given === secret ? structuredClone(servers.grants) : undefined;
   };
   const cacheBudget = new CacheBudget({ clock });
@@ -97,6 +98,24 @@ describe("RemoteResolver", () => {
         }
       });
     }
+  }
+
+  for (const [count, uses] of [
+    [4000, 1],
+    [6000, 3],
+  ] as const) {
+    it(`RemoteResolver with extend-cache keeps ${count} tokens with ${uses} use(s) each through an outage`, async () => {
+      const { clock, servers, level } = resolving();
+      const useAll = async () => {
+        const levels = new Set<unknown>();
+        for (let at = 0; at < count; at++) levels.add(await level(`app-${at}`));
+        return [...levels];
+      };
+      for (let use = 0; use < uses; use++) await useAll();
+      await clock.advance(3_600_000);
+      servers.failure = "connection-refused";
+      assert.deepEqual(await useAll(), ["read"]);
+    });
   }
 
   it("RemoteResolver with extend-cache denies an expired or revoked token during an outage", async () => {

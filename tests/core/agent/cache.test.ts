@@ -232,13 +232,10 @@ describe("AgentCache limits", () => {
     assert.equal(calls.size, cacheEntriesMax);
   });
 
-  it("AgentCache keeps 128 idle watches of empty results, and all of other results", async () => {
-    const { cache, fill, calls, clock } = setUp();
+  it("AgentCache keeps 128 watches of empty results that were read once, and all of other results", async () => {
+    const { cache, fill, calls } = setUp();
     await fill();
-    for (let name = 0; name < 200; name++) {
-      await fill({ key: String(name), bytes: 0 });
-      await clock.advance(10_000);
-    }
+    for (let name = 0; name < 200; name++) await fill({ key: String(name), bytes: 0 });
     assert.ok(cache.sharedNow("a"));
     assert.equal(calls.size, 1 + 128);
   });
@@ -339,7 +336,7 @@ describe("AgentCache.fetch", () => {
     assert.equal((await cache.fetch("a", { maxAge: 0, staleIfError: hour }, failing)).value, "old");
   });
 
-  it("AgentCache.fetch forgets idle missing values, even with staleIfError", async () => {
+  it("AgentCache.fetch forgets missing values that were read once, even with staleIfError", async () => {
     const { cache, clock } = setUp();
     const fetchMissing = (key: string) => cache.fetch(key, { staleIfError: hour }, async () => undefined);
     await fetchMissing("a");

@@ -1,5 +1,5 @@
 import { CacheBudget } from "../../../core/limits/cache-budget.ts";
-import { LruCache } from "../../../core/limits/lru-cache.ts";
+import { LruCache, type LruCacheOptions } from "../../../core/limits/lru-cache.ts";
 import type { Memory } from "../../../core/ports/memory.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -22,14 +22,25 @@ function startedBudget(memory: Memory): CacheBudget {
   return budget;
 }
 
-function withProbation() {
+function with2Q(options: LruCacheOptions<string> = {}) {
   const clock = new VirtualClock();
-  const cache = new LruCache<string, string>(100, { budget: new CacheBudget({ clock }), probationMax: 2 });
+  const cache = new LruCache<string, string>(100, { budget: new CacheBudget({ clock }), a1inMax: 2, ...options });
   const fillAfter = (millis: number, keys: string): string => {
     clock.skip(millis);
     return keysOf(fill(cache, keys));
   };
-  return { cache, clock, fillAfter };
+  return { cache, fillAfter };
+}
+
+/** Reads the keys from 0 to `count` - 1, sets those that miss, and returns the number of hits. */
+function readInTurn(cache: LruCache<string, string>, count: number): number {
+  let hits = 0;
+  for (let at = 0; at < count; at++) {
+    const key = `/v1/kv/k/${at}`;
+    if (cache.get(key) === undefined) cache.set(key, key);
+    else hits++;
+  }
+  return hits;
 }
 
 describe("LruCache", () => {
@@ -47,30 +58,60 @@ describe("LruCache", () => {
     assert.deepEqual([evict(), evict(), keysOf(cache)], [true, false, "a"]);
   });
 
-  it("LruCache keeps a burst of new keys for ten seconds, and then shrinks to its probation limit", () => {
-    const { fillAfter } = withProbation();
-    assert.deepEqual([fillAfter(0, "abcd"), fillAfter(9999, "e"), fillAfter(1, "f")], ["abcd", "abcde", "ef"]);
+  it("LruCache with 2Q keeps only the newest keys of a scan, however often each was hit meanwhile", () => {
+    const { cache } = with2Q();
+    for (const key of "abcdef") fill(cache, key).get(key);
+    cache.get("e");
+    assert.equal(keysOf(fill(cache, "g")), "fg");
   });
 
-  it("LruCache keeps entries on probation that were read during a long time without insertions", () => {
-    const { cache, clock, fillAfter } = withProbation();
-    fillAfter(0, "abcd");
-    clock.skip(30_000);
-    for (const key of "abc") cache.get(key);
-    assert.equal(fillAfter(1000, "e"), "abce");
+  it("LruCache with 2Q keeps only the newest of large entries that were read once, and admits one that returns", () => {
+    const { cache } = with2Q({ a1inMax: 50 });
+    const setLarge = (keys: string): string => {
+      for (const key of keys) cache.set(key, key, 1_000_000);
+      return keysOf(cache);
+    };
+    assert.deepEqual([setLarge("abc"), setLarge("ade")], ["c", "ae"]);
   });
 
-  it("LruCache protects a key that returns after probation, until it has been idle for 15 minutes", () => {
-    const { fillAfter } = withProbation();
-    fillAfter(0, "a");
-    assert.equal(fillAfter(10_000, "bc"), "bc");
-    assert.deepEqual([fillAfter(0, "a"), fillAfter(600_000, "de"), fillAfter(300_000, "fg")], ["bca", "ade", "fg"]);
+  it("LruCache with 2Q admits a key that returns after its eviction, until it has been idle for 15 minutes", () => {
+    const { fillAfter } = with2Q();
+    assert.equal(fillAfter(0, "abc"), "bc");
+    assert.deepEqual([fillAfter(0, "a"), fillAfter(899_999, "de"), fillAfter(1, "fg")], ["bca", "ade", "fg"]);
   });
 
-  it("LruCache puts a protected entry on probation when it is replaced without protection", () => {
-    const { cache, fillAfter } = withProbation();
+  it("LruCache with 2Q admits a key again after its invalidation, but not one that was never admitted", () => {
+    const { cache } = with2Q();
     cache.set("a", "a", 0, true);
-    assert.deepEqual([fillAfter(10_000, "bca"), fillAfter(10_000, "de")], ["abc", "de"]);
+    fill(cache, "b").clear();
+    assert.equal(keysOf(fill(cache, "abcd")), "acd");
+  });
+
+  it("LruCache with 2Q answers the third pass over a working set that is 20 times as large as A1in", () => {
+    const cache = new LruCache<string, string>(20_000, { a1inMax: 500 });
+    assert.deepEqual([readInTurn(cache, 10_000), cache.size], [0, 500]);
+    readInTurn(cache, 10_000);
+    assert.ok(readInTurn(cache, 10_000) > 9900);
+  });
+
+  it("LruCache with 2Q forgets a key that was evicted long ago, so that A1out stays small", () => {
+    const { cache } = with2Q();
+    readInTurn(fill(cache, "a"), 10_000);
+    assert.equal(keysOf(fill(cache, "abc")), "bc");
+  });
+
+  it("LruCache with 2Q keeps needed entries beyond the limit of A1in, and evicts them afterwards", () => {
+    let isNeeded = true;
+    const { cache } = with2Q({ isNeeded: () => isNeeded });
+    assert.equal(keysOf(fill(cache, "abcd")), "abcd");
+    isNeeded = false;
+    assert.equal(keysOf(fill(cache, "ef")), "ef");
+  });
+
+  it("LruCache with 2Q moves an entry that skipped A1in there when it is replaced without isAdmitted", () => {
+    const { cache } = with2Q();
+    cache.set("a", "a", 0, true);
+    assert.deepEqual([keysOf(fill(cache, "bcd")), keysOf(fill(cache, "aef"))], ["acd", "ef"]);
   });
 });
 

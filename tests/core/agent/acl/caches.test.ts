@@ -41,10 +41,9 @@ describe("the ACL caches", () => {
     await settle();
     fixture.apply(set("a"));
     await waiting;
-    // The caches keep 2,048 answers however idle they are, and free the others as new ones arrive.
+    // The caches keep 2,048 answers that nobody needs, and free the others as new ones arrive.
     await readPrefixes("old", 2200);
     fixture.apply({ kind: "aclDelete", table: "tokens", id: "id-old" });
-    fixture.clock.skip(10_000);
     const before = fixture.cacheBudget.bytes;
     await readPrefixes("new", 50);
     assert.ok(fixture.cacheBudget.bytes < before, `${before} bytes, then ${fixture.cacheBudget.bytes}`);

@@ -259,6 +259,26 @@ describe("QueryCache", () => {
     assert.equal(world.queryCache.counts.rendered, 1);
   });
 
+  it("QueryCache keeps 512 responses that were read once, beside those read again and those with waiters", async () => {
+    const world = new World();
+    const scan = async (prefix: string): Promise<void> => {
+      for (let at = 0; at < 1000; at++) {
+        world.set(`${prefix}${at}`, "v");
+        await world.queryCache.read(world.key(`${prefix}${at}`));
+      }
+    };
+    world.set("watched", "old");
+    const { meta } = await world.queryCache.read(world.key("watched"));
+    const waiting = world.queryCache.read(world.key("watched"), { minIndex: meta.index, wait: 0 });
+    await scan("a");
+    await world.queryCache.read(world.key("a0"));
+    await scan("b");
+    assert.deepEqual([world.queryCache.counts.rendered, world.queryCache.counts.entries], [513, 514]);
+    assert.ok(world.queryCache.now("kv/a0"));
+    world.set("watched", "new");
+    assert.ok((await waiting).meta.index > meta.index);
+  });
+
   it("QueryCache keeps recent negative results, and a flood of them evicts no other result", async () => {
     const world = new World({ renderedMax: 300 });
     await world.queryCache.read(world.key("k"));
