@@ -86,6 +86,8 @@ const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
  * own.
  */
 const encodedResponsesMax = 64;
+/** The limits for the encoded responses of all views: in all, and of those that were read once. */
+const allEncodedResponses = { sizeMax: 16_384, a1inMax: 64 };
 /** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
 /** A view ends after this time without readers, because its server must send it every change. */
@@ -119,17 +121,21 @@ interface Entry {
   /** Aborted with the `CloseReason`. */
   readonly ended: CancelSource;
   readonly waiters: Set<Waiter<Entry, WaitOptions, void>>;
-  /** The keys of its encoded responses. */
-  readonly rendered: Set<string>;
+  readonly rendered: Set<EncodedResponse>;
   readonly expiresAt: Millis;
   /** The name of the server. */
   server: string;
-  renderedBytes: number;
   usedAt: Millis;
 }
 
 interface EncodedResponse {
   readonly entry: Entry;
+  /** The token and the key of its request. */
+  readonly key: string;
+  /** With the index of the view, so that a watcher's next response is not a second read. */
+  readonly versionKey: string;
+  /** The memory that it has added to that of the views. */
+  bytes: number;
   readonly made: Promise<CachedResult<object>>;
   /** Set when it is made, if its request has `keepsView`. */
   now: CachedResult<object> | undefined;
@@ -144,6 +150,11 @@ export class HealthViews {
   readonly #groups = new Map<string, ViewGroup>();
   /** By the token and the key of the request. They end with the next change of their view. */
   readonly #encodedResponses = new Map<string, EncodedResponse>();
+  /** Decides which of them stay until then. By `versionKey`. */
+  readonly #admitted = new LruCache<string, EncodedResponse>(allEncodedResponses.sizeMax, {
+    a1inMax: allEncodedResponses.a1inMax,
+    onEvicted: (response) => this.#dropEncodedResponse(response),
+  });
   /** The last encoding in progress, by the key of its request alone. */
   readonly #pending = new Map<string, Promise<unknown>>();
   readonly #sharedResponses: SharedResponses;
@@ -192,7 +203,10 @@ export class HealthViews {
    */
   now(key: string, token: string | undefined): CachedResult<object> | undefined {
     const encodedResponse = this.#encodedResponses.get(tokenScopedCacheKey(key, token));
-    if (encodedResponse !== undefined) this.#touch(encodedResponse.entry);
+    if (encodedResponse !== undefined) {
+      this.#admitted.get(encodedResponse.versionKey);
+      this.#touch(encodedResponse.entry);
+    }
     return encodedResponse?.now ?? this.stale.now(key, token);
   }
 
@@ -302,13 +316,17 @@ export class HealthViews {
   #render(entry: Entry, request: HealthRequest): Promise<CachedResult<object>> {
     const key = tokenScopedCacheKey(request.key, entry.token);
     const known = this.#encodedResponses.get(key);
-    if (known !== undefined) return known.made;
+    if (known !== undefined) {
+      this.#admitted.get(known.versionKey);
+      return known.made;
+    }
     const made = this.#make(request, entry.view);
     if (key.length > cacheKeyLengthMax) return made;
     if (entry.rendered.size >= encodedResponsesMax) this.#dropEncodedResponses(entry);
-    const encodedResponse: EncodedResponse = { entry, made, now: undefined };
+    const versionKey = `${entry.view.index} ${key}`;
+    const encodedResponse: EncodedResponse = { entry, key, versionKey, bytes: 0, made, now: undefined };
     this.#encodedResponses.set(key, encodedResponse);
-    entry.rendered.add(key);
+    entry.rendered.add(encodedResponse);
     const keep = (shared: CachedResult<{ readonly bytes?: number }>): void => {
       if (this.#encodedResponses.get(key) !== encodedResponse) return;
       if (request.keepsView) encodedResponse.now = shared;
@@ -316,8 +334,9 @@ export class HealthViews {
         ? 0
         : (shared.rendered.bytes ?? entry.view.size * estimatedBytesPerInstance);
       this.#counted.add(shared.rendered);
-      entry.renderedBytes += bytes;
+      encodedResponse.bytes = bytes;
       this.#memory.bytes += bytes;
+      this.#admitted.set(versionKey, encodedResponse, bytes);
       this.#keepWithinLimits(entry);
     };
     // The readers get the error, such as that of an invalid filter.
@@ -367,7 +386,6 @@ export class HealthViews {
       rendered: new Set(),
       expiresAt: now + randomBetween(random, ageMin, 2 * ageMin),
       server: "",
-      renderedBytes: 0,
       usedAt: now,
     };
     const args = { Datacenter: config().datacenter, Token: token, ...encodeSubscriptionKey(subject) };
@@ -472,10 +490,14 @@ export class HealthViews {
   }
 
   #dropEncodedResponses(entry: Entry): void {
-    for (const key of entry.rendered) this.#encodedResponses.delete(key);
-    entry.rendered.clear();
-    this.#memory.bytes -= entry.renderedBytes;
-    entry.renderedBytes = 0;
+    for (const response of entry.rendered) this.#dropEncodedResponse(response);
+  }
+
+  #dropEncodedResponse(response: EncodedResponse): void {
+    response.entry.rendered.delete(response);
+    this.#encodedResponses.delete(response.key);
+    this.#admitted.delete(response.versionKey);
+    this.#memory.bytes -= response.bytes;
   }
 
   #sweepLater(): void {

@@ -2,7 +2,8 @@
  * The instances of one service, as the events of a subscription have left them.
  *
  * An instance stays encoded until a reader needs it. Most watched services do not change for hours,
- * and their records would fill the heap.
+ * and their records would fill the heap. For the same reason, the records of a small service are
+ * not kept, but decoded again for each response.
  */
 import type { ReadMeta } from "../../api/store.ts";
 import { markMemoizable } from "../../catalog/model/memoize-by-row.ts";
@@ -18,6 +19,8 @@ import type { Steps } from "../../types/steps.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;
+/** Records are kept if a change would otherwise make all views decode more than this many. */
+const decodedAgainMax = 32;
 const rowOverheadBytes = 256;
 /** For an encoded response that does not tell its size, such as DNS records. */
 export const estimatedBytesPerInstance = 1024;
@@ -110,8 +113,9 @@ export class MaterializedView {
   }
 
   /**
-   * Returns the instances that the view has now, or those on `node`, in the catalog's order. They
-   * are frozen, and an unchanged one stays the same object. The steps throw `Malformed`.
+   * Returns the instances that the view has now, or those on `node`, in the catalog's order. If they
+   * are kept, they are frozen, and an unchanged one stays the same object. The steps throw
+   * `Malformed`.
    */
   instances(node?: string): Steps<readonly CheckServiceNode[]> {
     return decoded(this.#shown.valuesOf(node === undefined ? "" : caseInsensitiveKey(node, "")), this.#subject, this.#memory);
@@ -137,13 +141,18 @@ function rowOf(encoded: Bytes, known: Row | undefined): Row {
 function* decoded(rows: readonly Row[], { isMesh }: SubscriptionKey, memory: ViewMemory): Steps<readonly CheckServiceNode[]> {
   const all: CheckServiceNode[] = [];
   for (const row of rows) {
-    if (row.instance === undefined) {
-      row.instance = compact(decodeRegistration(row.encoded));
-      row.bytes += decodedWeight * row.encoded.length;
-      if (row.holders > 0) memory.bytes += decodedWeight * row.encoded.length;
-      yield;
+    if (row.instance !== undefined) {
+      all.push(row.instance);
+      continue;
     }
-    all.push(row.instance);
+    const instance = compact(decodeRegistration(row.encoded));
+    all.push(instance);
+    if (rows.length * row.holders > decodedAgainMax) {
+      row.instance = markMemoizable(instance);
+      row.bytes += decodedWeight * row.encoded.length;
+      memory.bytes += decodedWeight * row.encoded.length;
+    }
+    yield;
   }
   // The catalog lists terminating gateways last, by their names.
   return isMesh ? all.sort((left, right) => compare(gatewayOf(left), gatewayOf(right))) : all;
@@ -152,7 +161,7 @@ function* decoded(rows: readonly Row[], { isMesh }: SubscriptionKey, memory: Vie
 function compact(instance: CheckServiceNode): CheckServiceNode {
   internServiceFields(instance.service, instance.node);
   for (const check of instance.checks) internCheckFields(check, instance.service);
-  return markMemoizable(instance);
+  return instance;
 }
 
 function gatewayOf({ service }: CheckServiceNode): string {

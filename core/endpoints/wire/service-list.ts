@@ -41,7 +41,13 @@ export function decodeServiceTagsMap(value: Value): readonly Entry[] {
 export function finishServiceList(entries: readonly Entry[]): readonly Entry[] {
   longestListLength = Math.max(longestListLength, entries.length);
   while (decodedServiceTags.size > listsMax * longestListLength) decodedServiceTags.evict(() => false);
-  return [...entries].sort((left, right) => compareAsUtf8(left.service, right.service));
+  // Servers of Proconsul send the list sorted, and some engines take long to sort such a list.
+  const isSorted = entries.every((entry, at) => at === 0 || compareNames(entries[at - 1] as Entry, entry) <= 0);
+  return isSorted ? entries : [...entries].sort(compareNames);
+}
+
+function compareNames(left: Entry, right: Entry): number {
+  return compareAsUtf8(left.service, right.service);
 }
 
 function decodeEntry(service: string, bytes: Bytes): Entry {

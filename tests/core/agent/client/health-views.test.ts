@@ -184,11 +184,24 @@ describe("a materialized view", () => {
       await client.apply(register("n1000", { port: 81 }));
       const { instances } = ((await watcher) as Result).rendered;
       assert.equal(instances[0]?.service.port, 81);
-      assert.ok(instances.slice(1).every((instance, at) => instance === before.rendered.instances[at + 1]));
       assert.deepEqual(client.sent.calls, ["Health.Subscribe"]);
       return client.sent.bytes;
     };
     assert.equal(await bytesOfChange(500), await bytesOfChange(3));
+  });
+
+  it("a materialized view keeps its decoded instances only if all views of the service have more than 32", async () => {
+    const keepsInstances = async (count: number, tokens: readonly string[]): Promise<boolean> => {
+      const client = clientWith();
+      await client.apply(...instancesOf("web", count));
+      await Promise.all([...tokens.map((token) => client.start({}, "stale", { keepsView: true, token })), client.settled()]);
+      const before = (await client.lookUp()) as Result;
+      await client.apply(register("n1000", { port: 81 }));
+      const { instances } = ((await client.lookUp()) as Result).rendered;
+      return instances.slice(1).every((instance, at) => instance === before.rendered.instances[at + 1]);
+    };
+    const kept = [await keepsInstances(32, []), await keepsInstances(33, []), await keepsInstances(17, ["other"])];
+    assert.deepEqual(kept, [false, true, true]);
   });
 
   it("a materialized view serves a default-consistency read only after a server confirms its index", async () => {
@@ -300,7 +313,7 @@ describe("HealthViews", () => {
 
   it("HealthViews counts an instance's memory once, however many tokens see it", async () => {
     const client = clientWith();
-    await client.apply(...instancesOf("web", 10));
+    await client.apply(...instancesOf("web", 40));
     const bytes = [];
     for (const token of ["a", "b"]) {
       await Promise.all([client.start({}, "stale", { keepsView: true, token }), client.settled()]);
@@ -308,6 +321,22 @@ describe("HealthViews", () => {
     }
     assert.equal(bytes[1], bytes[0]);
     await client.apply(register("n1000", { port: 81 }));
+    client.views.serverFailed("s1");
+    assert.equal(client.views.counts.bytes, 0);
+  });
+
+  it("HealthViews keeps a response that is read again, but none that was read once for each change", async () => {
+    const client = clientWith();
+    const others = Array.from({ length: 64 }, (_, at) => `other${at}`);
+    await client.apply(...["web", ...others].flatMap((service) => instancesOf(service, 1)));
+    const isKeptAfterOthers = async (tag: string): Promise<boolean> => {
+      await client.lookUp();
+      for (const service of others) await client.lookUp({ service, tags: [tag] });
+      return client.views.now(JSON.stringify([{}, "stale"]), "") !== undefined;
+    };
+    assert.equal(await isKeptAfterOthers("a"), false);
+    await client.apply(register("n1000", { port: 81 }));
+    assert.deepEqual([await isKeptAfterOthers("b"), await isKeptAfterOthers("c")], [false, true]);
     client.views.serverFailed("s1");
     assert.equal(client.views.counts.bytes, 0);
   });
