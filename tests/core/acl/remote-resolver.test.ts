@@ -31,7 +31,8 @@ function resolving(more: Partial<AclConfig> = {}) {
     servers.callCount++;
     if (servers.failure === "silence") return new Promise<never>(() => {});
     if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
-    if (given.startsWith("app-") && servers.grants) return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
+    if (given.startsWith("app-") && servers.grants)
+      return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
     return given === secret ? structuredClone(servers.grants) : undefined;
   };
   const cacheBudget = new CacheBudget({ clock });
