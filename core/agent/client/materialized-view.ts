@@ -113,8 +113,8 @@ export class MaterializedView {
   }
 
   /**
-   * Returns the instances that the view has now, or those on `node`, in the catalog's order. If they
-   * are kept, they are frozen, and an unchanged one stays the same object. The steps throw
+   * Returns the instances that the view has now, or those on `node`, in the catalog's order. If
+   * they are kept, they are frozen, and an unchanged one stays the same object. The steps throw
    * `Malformed`.
    */
   instances(node?: string): Steps<readonly CheckServiceNode[]> {
