@@ -197,7 +197,6 @@ export class LruCache<Key extends string | number, Value> {
     link.usedAt = this.#budget?.now ?? 0;
     link.queue = queue;
     link.older = queue.newest;
-    link.newer = undefined;
     if (queue.newest === undefined) queue.oldest = link;
     else queue.newest.newer = link;
     queue.newest = link;
@@ -205,7 +204,11 @@ export class LruCache<Key extends string | number, Value> {
     queue.bytes += link.bytes;
   }
 
-  #unlink({ queue, older, newer, bytes }: Link<Key, Value>): void {
+  #unlink(link: Link<Key, Value>): void {
+    const { queue, older, newer, bytes } = link;
+    // A dead link in the old generation would keep all newer ones alive until a full collection.
+    link.older = undefined;
+    link.newer = undefined;
     if (older === undefined) queue.oldest = newer;
     else older.newer = newer;
     if (newer === undefined) queue.newest = older;
