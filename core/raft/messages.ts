@@ -6,6 +6,7 @@
  * Section numbers throughout this folder refer to these two.
  */
 import type { LogEntry, SnapshotMeta } from "../ports/storage.ts";
+import { raftMultiplierDefault } from "../time/raft-multiplier.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 
@@ -424,9 +425,6 @@ export const defaultLimits: RaftLimits = {
   trailingBytesMax: 32 * 1024 * 1024,
 };
 
-/** Consul's default for `raft_multiplier`. */
-const multiplierDefault = 5;
-
 /**
  * The timeouts of Consul 1.8 for a `raft_multiplier` from 1 to 10, or those of dev mode. Without a
  * multiplier, Consul's default is the maximum of an adaptive heartbeat timeout. The other timeouts
@@ -434,7 +432,7 @@ const multiplierDefault = 5;
  */
 export function raftTiming(multiplier: number | undefined, devMode: boolean): RaftTiming {
   if (devMode) return { heartbeat: 35, election: 52, lease: 20 };
-  if (multiplier === undefined) return { ...raftTiming(multiplierDefault, false), heartbeatMin: 800 };
+  if (multiplier === undefined) return { ...raftTiming(raftMultiplierDefault, false), heartbeatMin: 800 };
   return { heartbeat: 1000 * multiplier, election: 1000 * multiplier, lease: 500 * multiplier, readLease: 100 };
 }
 

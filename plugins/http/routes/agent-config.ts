@@ -9,7 +9,7 @@ import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts"
 import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
-import { raftTiming } from "../../../core/raft/messages.ts";
+import { raftMultiplierDefault } from "../../../core/time/raft-multiplier.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json, JsonObject } from "../../../core/types/json.ts";
 
@@ -212,7 +212,7 @@ function interfaces(config: AgentConfig): JsonObject {
 }
 
 function behaviour(config: AgentConfig): JsonObject {
-  const timing = raftTiming(config.raftMultiplier, false);
+  const raftMultiplier = config.raftMultiplier ?? raftMultiplierDefault;
   return {
     CheckOutputMaxSize: config.checkOutputMaxSize,
     CheckUpdateInterval: duration(config.checkUpdateInterval),
@@ -248,9 +248,9 @@ function behaviour(config: AgentConfig): JsonObject {
     RaftSnapshotInterval: duration(config.raftSnapshotInterval),
     RaftSnapshotThreshold: config.raftSnapshotThreshold,
     RaftTrailingLogs: config.raftTrailingLogs,
-    ConsulRaftElectionTimeout: duration(timing.election),
-    ConsulRaftHeartbeatTimeout: duration(timing.heartbeat),
-    ConsulRaftLeaderLeaseTimeout: duration(timing.lease),
+    ConsulRaftElectionTimeout: duration(1000 * raftMultiplier),
+    ConsulRaftHeartbeatTimeout: duration(1000 * raftMultiplier),
+    ConsulRaftLeaderLeaseTimeout: duration(500 * raftMultiplier),
     Services: config.services.map((service): Json => ({ ID: service.id, Name: service.name })),
     SessionTTLMin: duration(config.sessionTtlMin),
     Telemetry: telemetry(config.telemetry),
