@@ -7,6 +7,7 @@
  *   the server was not reached, or knows no leader     nothing was done: again
  *   the connection ended                               a read again; a write may have been carried out
  *   the server is behind or silent (server-monitor.ts) a read again, at a better one
+ *   the response has no room (response-budget.ts)      a read again, when there is room
  *   the server's `request_limits` refuse the call      nothing was done: again, with backoff
  *   anything else the server says                      its answer
  *
@@ -18,10 +19,12 @@
  */
 
 import type { ReadMeta } from "../../api/store.ts";
-import { type Encodable, Malformed, type Value } from "../../codec/msgpack.ts";
+import { type Encodable, isMap, Malformed, type Value } from "../../codec/msgpack.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
+import { nanoseconds } from "../../endpoints/wire/values.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
+import { type ArrivingResponse, ResponseBudget } from "../../limits/response-budget.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { RpcClient } from "../../rpc/client.ts";
@@ -46,6 +49,8 @@ export interface ServerCallsOptions {
   readonly client: RpcClient;
   readonly servers: ServerList;
   readonly monitor: Pick<ServerMonitor, "add" | "suspect" | "onOutage">;
+  /** By default, responses have no limit. */
+  readonly responses?: ResponseBudget | undefined;
   readonly silence: Pick<SilenceDetector, "onCall">;
   readonly clock: Clock;
   readonly random: Random;
@@ -84,14 +89,17 @@ const pauseShare = 1 / 16;
 const heldMin: Millis = 1000;
 /** The maximum number of attempts, however long the hold timeout is. */
 const attemptsMax = 100;
+const noRoom = new AgentError("rate-limited", { message: "Too little memory is left for the response" });
 /** A write needs no ping if its server has responded within this time. */
 const responseAgeMax: Millis = 250;
 
 export class ServerCalls {
   readonly #options: ServerCallsOptions;
+  readonly #responses: ResponseBudget;
 
   constructor(options: ServerCallsOptions) {
     this.#options = options;
+    this.#responses = options.responses ?? new ResponseBudget({ ...options, part: "responses", limits: undefined });
   }
 
   /**
@@ -113,8 +121,30 @@ export class ServerCalls {
    * at each server.
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
+    const responses = this.#responses;
+    const response: ArrivingResponse = { method: call.method, isRepeatable: call.isRead, received: 0 };
+    try {
+      for (let next = call; ; next = withoutBlocking(call)) {
+        try {
+          return await this.#tryServers(next, readBody, response);
+        } catch (error) {
+          if (error !== noRoom) throw error;
+        }
+        await responses.waitForRoom(response, call.cancel);
+      }
+    } finally {
+      responses.release(response);
+    }
+  }
+
+  /** Rejects with `noRoom` if it has dropped the response. */
+  async #tryServers<Reply>(call: ServerCall, readBody: ReadBody<Reply>, response: ArrivingResponse): Promise<Reply> {
     const { method, args, isRead, isBlocking = false, needsLeader = false, failsFast, timeout, cancel } = call;
     const { client, servers, monitor, silence, clock, random, logger, holdTimeout, rejectReason } = this.#options;
+    const responses = this.#responses;
+    const onReceived = (length: number): void => {
+      if (!responses.take(response, length)) throw noRoom;
+    };
     const begun = clock.monotonic();
     // The time runs from the first failure. Before that, a blocking call may have waited for
     // minutes, and may do so again at the next server.
@@ -136,16 +166,22 @@ export class ServerCalls {
         readBody(reader, () => {
           onStreaming?.();
           read?.onStreaming();
+          // From here on, only one piece at a time is in memory.
+          reader.onChunk = undefined;
+          responses.release(response);
         });
       try {
         if (pingFailure !== undefined) throw pingFailure.error;
         if (!isBlocking) silence.onCall(server);
-        const reply = await client.receive(server.address, method, args, readReply, { timeout, cancel: read?.cancel ?? cancel });
+        const options = { timeout, cancel: read?.cancel ?? cancel, onReceived };
+        const reply = await client.receive(server.address, method, args, readReply, options);
         read?.release();
         servers.markResponsive(server);
         return reply;
       } catch (error) {
         read?.release();
+        if (error === noRoom) throw error;
+        responses.release(response);
         const failure = pingFailure ?? explainOutcome(read, server) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
@@ -262,6 +298,14 @@ export class ServerCalls {
       if (cancel?.aborted === true) onAbort();
     });
   }
+}
+
+/** The server has answered once, so the wait of a blocking query is over. */
+function withoutBlocking(call: ServerCall): ServerCall {
+  const args = new Map<string, Encodable>(isMap(call.args) ? call.args : Object.entries(call.args ?? {}));
+  // A time of 0 would mean the server's default.
+  if (args.has("MinQueryIndex")) args.set("MaxQueryTime", nanoseconds(1));
+  return { ...call, args, isBlocking: false };
 }
 
 interface Failure {
