@@ -232,12 +232,15 @@ describe("the sync of a change", () => {
   it("a critical service stays if it recovers while its removal waits for the disk", async () => {
     const { local, state, clock, disk } = await agentWithWeb({ checks: [ttlCheck("c", { deregisterCriticalServiceAfter: 1 })] });
     await local.updateTtl("c", "critical", "");
-    disk.before = () => new Promise<void>((resolve) => void clock.after(130_000, resolve));
+    let resumeDisk = (): void => {};
+    const hang = new Promise<void>((resolve) => {
+      resumeDisk = resolve;
+    });
+    disk.before = () => hang;
     const other = local.registerCheck(ttlCheck("other"));
     await clock.advance(120_000);
     const recovery = local.updateTtl("c", "passing", "");
-    disk.before = () => undefined;
-    await clock.advance(20_000);
+    resumeDisk();
     await Promise.all([other, recovery]);
     assert.equal(state.services.has("web"), true);
   });
