@@ -182,6 +182,10 @@ describe("a leader that only pauses", () => {
       await sleep(world, 20 * second);
     }
     assert.equal(linesWith(cluster, "election won").length, 1);
+    const gauge = currentLeader(cluster)
+      .host.runtime.metrics.snapshot()
+      .gauges.find(({ name }) => name.endsWith("raft.heartbeat_timeout"));
+    assert.ok(gauge !== undefined && gauge.value > 2500, JSON.stringify(gauge));
   });
 
   simulated("five quiet minutes after a pause, a silent leader is replaced quickly again", async (cluster) => {

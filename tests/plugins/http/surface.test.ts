@@ -182,11 +182,15 @@ describe("cached reads", () => {
     );
   });
 
-  it("the HTTP request target cache holds at most 8,192 entries", async () => {
+  it("the HTTP request target cache keeps few targets that were read once, and at most 8,192 in all", async () => {
     const agent = await createAgentUnderTest();
-    for (let key = 0; key < 9000; key++) await send(agent, { target: `/v1/kv/k${key}` });
-    assert.equal(agent.app.hot.get(`/v1/kv/k${9000 - 8192 - 1}`), undefined);
-    assert.ok(agent.app.hot.get(`/v1/kv/k${9000 - 8192}`));
+    const targets = Array.from({ length: 9000 }, (_, key) => `/v1/kv/k${key}`);
+    const countCachedAfterReading = async (): Promise<number> => {
+      for (const target of targets) await send(agent, { target });
+      return targets.filter((target) => agent.app.hot.get(target) !== undefined).length;
+    };
+    assert.ok((await countCachedAfterReading()) <= 512);
+    assert.equal(await countCachedAfterReading(), 8192);
   });
 
   it("GET /v1/health/service?cached reports X-Cache MISS, then HIT with an Age", async () => {
@@ -329,7 +333,7 @@ describe("/v1/agent/self", () => {
     const agent = await createAgentUnderTest();
     const self = (await (await send(agent, { target: "/v1/agent/self" })).json()) as Record<string, Record<string, unknown>>;
     assert.deepEqual(Object.keys(self), ["Config", "DebugConfig", "Coord", "Member", "Stats", "Meta"]);
-    assert.equal(Object.keys(self["DebugConfig"]!).length, 207);
+    assert.equal(Object.keys(self["DebugConfig"]!).length, 210);
     assert.equal(self["DebugConfig"]!["NodeName"], "node-a");
     assert.deepEqual(self["Meta"], { "consul-network-segment": "", "consul-version": consulVersion, env: "inv" });
   });

@@ -138,7 +138,13 @@ describe("ServerCalls at servers with request limits", () => {
     const random = { uint32: () => 0, fork: () => random };
     const calls = new ServerCalls({
       client: { receive } as unknown as RpcClient,
-      servers: { first: () => order[0], size: 3, markResponsive() {}, hasRespondedSince: () => true, failed } as unknown as ServerList,
+      servers: {
+        first: () => order[0],
+        size: 3,
+        markResponsive() {},
+        hasRespondedSince: () => true,
+        failed,
+      } as unknown as ServerList,
       monitor: { ...noServerMonitor, onOutage: () => assert.fail("a rate limit is no outage") },
       silence: noSilenceDetector,
       clock,

@@ -12,7 +12,12 @@ describe("the gauges of a server", () => {
         sample: (name: string) => ({ observe: (value: number) => samples.push([name, value]) }),
       },
       nodeId: "leader",
-      raft: { isLeader: () => true, servers: () => servers, progressOf: () => ({ lastContact: 29_960 }) },
+      raft: {
+        isLeader: () => true,
+        servers: () => servers,
+        progressOf: () => ({ lastContact: 29_960 }),
+        status: () => undefined,
+      },
       sessions: {},
       queryCache: { counts: {} },
       config: {},
