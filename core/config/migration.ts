@@ -24,16 +24,19 @@ export function termAfterMove({ term, index }: { readonly term: number; readonly
   return term + index * termStep;
 }
 
+/** `consul migrate undo` leaves the record of a move back here, in the log that it has given up. */
+export const undoneMoveBackPath = "raft.undone-consul/migrate.json";
+
 /**
- * The term of the snapshot with which Consul's log begins after a move back. It is lower than
- * {@link termAfterMove}, so a server that is prepared late, with whatever file, loses every
- * election against servers that have begun. But it outranks the logs from before the move,
- * including that of a move back which began at the term `givenUpTerm` and was given up.
+ * The lowest term in which a server continues after it has given up the move back with this record.
+ * A server that missed the undo still has Consul's log of that move, and the snapshot of the next
+ * move back must outrank it. 0 for a record of 1.0.0-rc.1, and for one that is corrupt.
  */
-export function snapshotTermAfterMove(
-  meta: { readonly term: number; readonly index: number },
-  givenUpTerm: number | undefined,
-): number {
-  if (givenUpTerm === undefined) return meta.term;
-  return Math.min(termAfterMove(meta), Math.max(meta.term, givenUpTerm + termStep - 1));
+export function termAfterUndo(record: string): number {
+  try {
+    const term: unknown = JSON.parse(record).start.term;
+    return typeof term === "number" && Number.isSafeInteger(term) ? term + termStep : 0;
+  } catch {
+    return 0;
+  }
 }

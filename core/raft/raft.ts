@@ -127,6 +127,8 @@ export interface RaftMachineOptions {
    * recovery.ts.
    */
   readonly recovered?: RecoveryRecord | undefined;
+  /** The machine continues in this term if it has stored a lower one. */
+  readonly termMin?: Term;
   /** The monotonic time. */
   readonly now: Millis;
 }
@@ -167,7 +169,7 @@ export class RaftMachine implements Machine<RaftInput> {
     refuseVotesUntilLeaseEnd(this.#raft);
     this.#raft.truncateFrom = staleFrom;
     if (log.durable < log.snapshot) this.#raft.compactTo = log.snapshot;
-    const since = options.recovered?.term ?? 0;
+    const since = Math.max(options.recovered?.term ?? 0, options.termMin ?? 0);
     // Messages of this term wait until the term is durable.
     if (this.#raft.term < since) this.#raft.changeHardState(since, undefined);
     const untouched = restored.entries.length === 0 && snapshot === undefined;

@@ -221,4 +221,35 @@ function testOutdatedLogs(consul: string): void {
     await start(consul, 3);
     await expectAllKeys();
   });
+
+  it("a server that missed the undo of a move back is not elected in the next one, by a server that missed that move", async () => {
+    await start(consul, 2);
+    await expectThirdServer();
+    await stopAndSave([1, 2, 3].map(agent), file);
+    await migrate("in", 1, 2, 3);
+    await start(consulPath, 1, 2, 3);
+    await write();
+    await stopAndSave([1, 2, 3].map(agent), file);
+
+    await migrate("back", 2, 3);
+    await start(consul, 2, 3);
+    await send(2, "GET", "/v1/kv/?keys&consistent");
+    await stop(2, 3);
+    await migrate("undo", 2);
+    await start(consulPath, 1, 2);
+    await write();
+    await save();
+
+    await migrate("back", 1, 2);
+    await start(consul, 1, 3);
+    const leader = await waitFor(
+      () => send(1, "GET", "/v1/status/leader"),
+      (address) => address !== "",
+    );
+    assert.equal(leader, `${network}.1:8300`);
+    // Consul 1.8 cannot replace the outdated entries of the third server, so a commit needs another.
+    await stop(3);
+    await start(consul, 2);
+    await expectAllKeys();
+  });
 }

@@ -18,7 +18,6 @@ import {
   consulPeersInfoPhrase,
   consulStartBlockerFile,
   migrationSnapshotPath,
-  snapshotTermAfterMove,
   termAfterMove,
 } from "../../../core/config/migration.ts";
 import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
@@ -213,8 +212,7 @@ ${moveRules}`,
     const inventory = new SnapshotInventory();
     const restored = dryRunRestore(context.crypto, archive, verified, (row) => inventory.add(row));
     warnOfUnsupportedEntries(context, { meta, unsupportedEntries: await orFail("Error verifying snapshot", restored) });
-    const fill = (folder: string, givenUpTerm: number | undefined) =>
-      writeForConsul(context, folder, { content, meta, givenUpTerm });
+    const fill = (folder: string) => writeForConsul(context, folder, content, meta);
     const code = await move(call, { to: "Consul", settings, snapshot: { content, meta, inventory }, fill });
     const joinCodes = `${settings.dataDir}/join-codes`;
     if ((await listDirectory(context.host, joinCodes)).length > 0)
@@ -275,19 +273,14 @@ async function move(
   return 0;
 }
 
-/** Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. */
-async function writeForConsul(
-  context: CliContext,
-  raft: string,
-  {
-    content,
-    meta: saved,
-    givenUpTerm,
-  }: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly givenUpTerm: number | undefined },
-): Promise<void> {
+/**
+ * Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. The snapshot
+ * keeps its own term, and Consul's first entries get a much higher one. So a server that is
+ * prepared late, with whatever file, loses every election against servers that have begun.
+ */
+async function writeForConsul(context: CliContext, raft: string, content: Bytes, saved: ArchiveMeta): Promise<void> {
   const { host, crypto, compression } = context;
-  const term = snapshotTermAfterMove(saved, givenUpTerm);
-  const meta = { ...saved, term, id: `${term}-${saved.index}-0` };
+  const meta = { ...saved, id: `${saved.term}-${saved.index}-0` };
   const folder = `${raft}/snapshots/${meta.id}`;
   const crc = new Crc64();
   await host.makeDirectory(folder);

@@ -45,17 +45,12 @@ export interface MigrationOptions extends DirectoryOptions {
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory };
   /** The disk space that the new program needs. Default: the size of the snapshot's state. */
   readonly diskBytes?: number;
-  /**
-   * Writes the files of the new folder `raft`. It may find those of an interrupted run.
-   * `givenUpTerm` is the first term of the last move in this direction that was given up.
-   */
-  readonly fill: (folder: string, givenUpTerm: number | undefined) => Promise<void>;
+  /** Writes the files of the new folder `raft`. It may find those of an interrupted run. */
+  readonly fill: (folder: string) => Promise<void>;
 }
 
 /** The logs of earlier moves. Other folders, such as a backup of root, may not be readable. */
 const logFolder = /^raft(\.(consul|proconsul)(\.\d+)?)?$/;
-/** A later move renames the log of one that was given up to this. */
-const unusedFolder = /^raft\.unused(\.\d+)?$/;
 const mebibyte = 1024 * 1024;
 /** Room for the small files, and for the first entries of the new log. */
 const spareBytesMin = mebibyte;
@@ -198,19 +193,6 @@ async function hasUndoneLog(directory: DataDirectory, { to, sha256 }: MoveRecord
   return log !== undefined && log.last.term > termAfterMove(meta);
 }
 
-async function findGivenUpTerm(
-  directory: DataDirectory,
-  to: ConsulOrProconsul,
-  names: readonly string[],
-): Promise<number | undefined> {
-  let givenUpTerm: number | undefined;
-  for (const name of names.filter((each) => undoneFolder.test(each) || unusedFolder.test(each))) {
-    const record = await readRecord(directory, name);
-    if (record?.to === to && record.start !== undefined) givenUpTerm = Math.max(givenUpTerm ?? 0, record.start.term);
-  }
-  return givenUpTerm;
-}
-
 async function planMove(
   directory: DataDirectory,
   { to, fill, snapshot }: MigrationOptions,
@@ -230,7 +212,7 @@ async function planMove(
   if (!isResumed)
     plan.add(`write the snapshot for ${to} to ${staged}`, async () => {
       await host.makeDirectory(`${path}/${staged}`);
-      await fill(`${path}/${staged}`, await findGivenUpTerm(directory, to, names));
+      await fill(`${path}/${staged}`);
       await writeFileAtomically(host, `${path}/${staged}/${recordName}`, utf8(`${JSON.stringify(record)}\n`));
     });
   for (const name of names) if (name !== staged && (stagedFolder.test(name) || undoneFolder.test(name))) plan.setAside(name);

@@ -480,15 +480,6 @@ describe("consul migrate back", () => {
     assert.equal((await migrate("back", await ofProconsul(), await snapshot({ release: "1.0.0-rc.1", logIndex: 3 }))).code, 0);
   });
 
-  it("`consul migrate back` gives its snapshot a term above those of a move back that was given up", async () => {
-    const dataDir = await ofProconsul();
-    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 40, term: 2 }));
-    assert.equal((await undo(dataDir)).code, 0);
-    await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 90, term: 2 }));
-    const lastTermOfFirstMove = termAfterMove({ term: 2, index: 41 }) - 1;
-    assert.deepEqual(readdirSync(join(dataDir, "raft/snapshots")), [`${lastTermOfFirstMove}-90-0`]);
-  });
-
   it("`consul migrate back` keeps all digits of a term above 2^32 in Consul's snapshot and log store", async () => {
     const dataDir = await ofProconsul();
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 5e9, term: 5e12 + 1 }));

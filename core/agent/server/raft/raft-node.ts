@@ -14,6 +14,7 @@
  */
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../../config/config.ts";
+import { termAfterUndo, undoneMoveBackPath } from "../../../config/migration.ts";
 import { Turns } from "../../../limits/turns.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
@@ -34,7 +35,7 @@ import type { StoredState } from "../../../raft/recovery.ts";
 import { entryOverheadBytes, type SmallDisk } from "../../../raft/snapshots.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
-import type { Bytes } from "../../../types/bytes.ts";
+import { type Bytes, text } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
@@ -521,12 +522,14 @@ export class RaftNode {
       throw new AgentError("config-invalid", {
         message: "A read replica needs sockets to reach the voters. Remove read_replica",
       });
+    const undoneMove = config.dataDir === undefined ? undefined : await storage.files.get(undoneMoveBackPath);
     const { machine, snapshot, writeFailure } = await loadRaft(storage.raft, storage.snapshots, {
       id: nodeId,
       random: runtime.random.fork("raft"),
       timing: raftTiming(config.raftMultiplier, config.devMode),
       limits: limitsOf(config, this.#options.logBytesMax),
       ...(isAlone ? { bootstrap: { servers: [{ id: nodeId, address, voter: true }] } } : {}),
+      termMin: undoneMove === undefined ? 0 : termAfterUndo(text(undoneMove)),
       now: runtime.clock.monotonic(),
       ...(config.dataDir !== undefined && {
         recover: (held: StoredState) => recoverRaftConfiguration({ files: storage.files, logger }, held),
