@@ -298,6 +298,7 @@ export class Leader {
   #startAfresh(): void {
     const { logger, members } = this.#options;
     this.#tendState();
+    this.#reconciliation.onRestore();
     members.announceRestore();
     this.#initialize().catch((error: unknown) =>
       logger.log("warn", "failed to write the autopilot's settings", { error: messageOf(error) }),

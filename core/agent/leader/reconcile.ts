@@ -87,6 +87,8 @@ export class Reconciliation {
   readonly #missed = new Set<string>();
   /** The catalog's index at {@link start}. */
   #startIndex: LogIndex = 0;
+  /** The node IDs of the members at the last restore. They have replaced none of its agents. */
+  #idsAtRestore: ReadonlySet<string> = new Set();
   /** When this server started, on the monotonic clock. */
   readonly #createdAt: Millis;
   readonly #postponed = new Map<string, { readonly rejectReason: string; readonly timer: Timer }>();
@@ -109,6 +111,11 @@ export class Reconciliation {
     this.#startIndex = this.#options.catalog.lastIndex;
     this.#leading = true;
     this.#firstLedAt = Math.min(this.#firstLedAt, this.#options.clock.monotonic());
+  }
+
+  /** Called after {@link start} if the catalog is that of a restored snapshot. */
+  onRestore(): void {
+    this.#idsAtRestore = new Set(this.#options.members.members("lan").map(idOf));
   }
 
   stop(): void {
@@ -311,7 +318,7 @@ export class Reconciliation {
       if (isTaken) {
         // The new agent creates no session until the node has its ID (local/reboot.ts). An agent
         // of Consul, which lacks the tag, does not wait, so the sessions may be its own.
-        if (member.tags[startTag] !== undefined)
+        if (member.tags[startTag] !== undefined && !this.#idsAtRestore.has(idOf(member)))
           await this.#endSessions(member.name, Infinity, "member was replaced by another agent, ending its session");
         await this.#register({ ...member, tags: { ...member.tags, id: "" } }, undefined, serfHealthCheck("passing"), node);
       }
