@@ -45,8 +45,8 @@ export interface ResponseBudgetOptions {
 /** The response to one call, through all its attempts. All sizes are bytes on the wire. */
 export interface ArrivingResponse {
   readonly method: string;
-  /** False if the call must not be made twice. Its response is counted, but never dropped. */
-  readonly isRepeatable: boolean;
+  /** False if the call must not be made twice, or must not wait. Its response is only counted. */
+  readonly mayDrop: boolean;
   /** The bytes of the current attempt. The caller begins with 0. */
   received: number;
 }
@@ -99,7 +99,7 @@ export class ResponseBudget {
     const claim = this.#claims.get(response) ?? { reserved: 0, waiting: undefined };
     this.#claims.set(response, claim);
     if (response.received <= claim.reserved) return true;
-    if (response.isRepeatable && !this.#hasRoom(claim, response.received)) return false;
+    if (response.mayDrop && !this.#hasRoom(claim, response.received)) return false;
     this.#reserve(claim, response.received);
     return true;
   }

@@ -16,8 +16,8 @@ function budgetOfClient() {
     part: "responses",
     limits: { heap: Number.POSITIVE_INFINITY, total: 128 * mebibyte },
   });
-  const begin = (length: number, { method = "KVS.List", isRepeatable = true } = {}) => {
-    const response: ArrivingResponse = { method, isRepeatable, received: 0 };
+  const begin = (length: number, { method = "KVS.List", mayDrop = true } = {}) => {
+    const response: ArrivingResponse = { method, mayDrop, received: 0 };
     return Object.assign(response, { hasRoom: budget.take(response, length) });
   };
   return { clock, lines, budget, begin };
@@ -46,7 +46,7 @@ describe("ResponseBudget", () => {
   it("ResponseBudget counts the response to a write, but never drops it", () => {
     const { begin } = budgetOfClient();
     begin(mebibyte);
-    assert.deepEqual([begin(8 * mebibyte, { isRepeatable: false }).hasRoom, begin(mebibyte).hasRoom], [true, false]);
+    assert.deepEqual([begin(8 * mebibyte, { mayDrop: false }).hasRoom, begin(mebibyte).hasRoom], [true, false]);
   });
 
   it("ResponseBudget admits calls that are each larger than the budget one by one, oldest first", async () => {

@@ -1,6 +1,7 @@
 import { ServerCalls } from "../../../../core/agent/client/calls.ts";
 import type { KnownServer, ServerList } from "../../../../core/agent/client/server-list.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
+import { ResponseBudget } from "../../../../core/limits/response-budget.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { errorFromText, type RpcClient } from "../../../../core/rpc/client.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
@@ -138,7 +139,13 @@ describe("ServerCalls at servers with request limits", () => {
     const random = { uint32: () => 0, fork: () => random };
     const calls = new ServerCalls({
       client: { receive } as unknown as RpcClient,
-      servers: { first: () => order[0], size: 3, markResponsive() {}, hasRespondedSince: () => true, failed } as unknown as ServerList,
+      servers: {
+        first: () => order[0],
+        size: 3,
+        markResponsive() {},
+        hasRespondedSince: () => true,
+        failed,
+      } as unknown as ServerList,
       monitor: { ...noServerMonitor, onOutage: () => assert.fail("a rate limit is no outage") },
       silence: noSilenceDetector,
       clock,
@@ -147,8 +154,8 @@ describe("ServerCalls at servers with request limits", () => {
       holdTimeout: () => 7 * second,
       rejectReason: isRemote ? () => undefined : undefined,
     });
-    const send = (isRead: boolean) => {
-      const call = calls.call({ method: "KVS.Apply", args: {}, isRead, needsLeader: isRead, timeout: 60 * second }, () => "done");
+    const send = (isRead: boolean, method = "KVS.Apply") => {
+      const call = calls.call({ method, args: {}, isRead, needsLeader: isRead, timeout: 60 * second }, () => "done");
       return outcome(
         clock,
         call.catch((error: AgentError) => error.code),
@@ -169,6 +176,13 @@ describe("ServerCalls at servers with request limits", () => {
     assert.deepEqual([result, called.length, logged], ["rate-limited", 9, ["RPC failed to server"]]);
   });
 
+  for (const method of ["ACL.TokenRead", "ACL.RoleResolve", "ACL.PolicyResolve"])
+    it(`ServerCalls gives up a rate-limited ${method} before the lookup of a token would look like an outage`, async () => {
+      const [result, seconds] = await limited(retryElsewhereMessage).send(true, method);
+      assert.equal(result, "rate-limited");
+      assert.ok(seconds <= 3, `${seconds} s on the virtual clock`);
+    });
+
   it("ServerCalls tries each server of another datacenter once if they limit a call", async () => {
     const { called, send } = limited(retryElsewhereMessage, { isRemote: true });
     const [result] = await send(true);
@@ -179,6 +193,41 @@ describe("ServerCalls at servers with request limits", () => {
     const { called, send } = limited(retryLaterMessage);
     const [result] = await send(false);
     assert.deepEqual([result, called], ["rate-limited", ["s1"]]);
+  });
+});
+
+describe("ServerCalls without memory for responses", () => {
+  it("ServerCalls delays a read whose response has no room, but never the lookup of a token", async () => {
+    const clock = new VirtualClock();
+    const logger = { log: () => {} } as unknown as Logger;
+    const responses = new ResponseBudget({ clock, logger, part: "responses", limits: { heap: 1, total: 1 } });
+    responses.take({ method: "KVS.List", mayDrop: true, received: 0 }, 100_000);
+    const receive: RpcClient["receive"] = async (_to, _method, _args, _readBody, options) =>
+      options?.onReceived?.(100_000) as never;
+    const random = { uint32: () => 0, fork: () => random };
+    const calls = new ServerCalls({
+      client: { receive } as unknown as RpcClient,
+      servers: {
+        first: () => ({ name: "s1", address: { host: "s1", port: 8300 } }),
+        markResponsive() {},
+      } as unknown as ServerList,
+      monitor: noServerMonitor,
+      silence: noSilenceDetector,
+      responses,
+      clock,
+      random,
+      logger,
+      holdTimeout: () => 7 * second,
+    });
+    const send = (method: string) => {
+      const call = calls.call({ method, args: {}, isRead: true, timeout: 60 * second }, () => "done");
+      return outcome(
+        clock,
+        call.catch((error: AgentError) => error.code),
+      );
+    };
+    assert.equal((await send("KVS.List"))[0], "rate-limited");
+    assert.equal((await send("ACL.PolicyResolve"))[0], "done");
   });
 });
 
