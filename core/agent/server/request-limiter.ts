@@ -31,6 +31,13 @@ const localSource = "local";
 /** Operators and other servers need these most when a server is overloaded. */
 const exemptMethod = /^(Status\.|Operator\.(?!Usage$)|SnapshotSchedule\.(?!Status$))/;
 
+/**
+ * The two calls of a session's renewal have the same rates, but buckets of their own. Otherwise a
+ * surge of other requests, even of those that ACLs deny, would end sessions and release their
+ * locks.
+ */
+const renewalMethods: ReadonlySet<string> = new Set(["Session.Get", "Session.Renew"]);
+
 /** Consul's writes, then ours. As in Consul, every other method counts as a read. */
 const writeMethods: ReadonlySet<string> = new Set(
   `ACL.AuthMethodDelete ACL.AuthMethodSet ACL.BindingRuleDelete ACL.BindingRuleSet ACL.Login ACL.Logout ACL.PolicyDelete
@@ -81,7 +88,7 @@ export interface RequestLimiterOptions {
 /** Each `admit` method counts one request, and throws `rate-limited` if it is refused. */
 export class RequestLimiter {
   readonly #options: RequestLimiterOptions;
-  readonly #buckets: Partial<Record<OperationType, { readonly rate: number; readonly limit: RateLimit }>> = {};
+  readonly #buckets: Partial<Record<string, { readonly rate: number; readonly limit: RateLimit }>> = {};
   readonly #nextLogAt: Record<OperationType, Millis> = { read: Number.NEGATIVE_INFINITY, write: Number.NEGATIVE_INFINITY };
 
   constructor(options: RequestLimiterOptions) {
@@ -117,7 +124,7 @@ export class RequestLimiter {
     const { mode, readRate, writeRate } = limits();
     const rate = type === "read" ? readRate : writeRate;
     const now = clock.monotonic();
-    if (this.#take(type, rate, now)) return;
+    if (this.#take(renewalMethods.has(method) ? method : type, rate, now)) return;
 
     const limitType = `global/${type}`;
     const isEnforced = mode === "enforcing";
@@ -139,13 +146,13 @@ export class RequestLimiter {
     throw new AgentError("rate-limited", { message });
   }
 
-  #take(type: OperationType, rate: number, now: Millis): boolean {
+  #take(name: string, rate: number, now: Millis): boolean {
     const burst = Math.ceil(rate * burstSeconds);
-    let bucket = this.#buckets[type];
+    let bucket = this.#buckets[name];
     // A new rate starts with a full bucket, so that raising it helps at once.
     if (bucket?.rate !== rate) {
       bucket = { rate, limit: new RateLimit(burst, now) };
-      this.#buckets[type] = bucket;
+      this.#buckets[name] = bucket;
     }
     return bucket.limit.take(now, rate, burst);
   }
