@@ -9,20 +9,18 @@
  *
  * The owner of the entries decides when an entry has an answer, and how waiters end whose deadline
  * has passed.
+ *
+ * The request of each waiter is charged to its connection, so limits/connection-budget.ts bounds
+ * their number. A fixed total here would let one client take all places from the others.
  */
 
 import { Turns } from "../limits/turns.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
 import { type Cancel, cancelledError } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
+import type { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { type DeadlineEntry, DeadlineQueue } from "./deadlines.ts";
-
-/**
- * How many callers may wait at the same time by default. Each of them needs a few hundred bytes.
- */
-const waitersMaxDefault = 200_000;
 
 /** Consul adds up to this share of a wait at random, so that clients do not all return at once. */
 const jitterShare = 1 / 16;
@@ -54,8 +52,6 @@ export interface Waitable<Entry, Wanted extends WaitOptions, Result> {
 
 export interface WaitersOptions<Entry, Wanted extends WaitOptions, Result> {
   readonly clock: Clock;
-  /** Default: 200,000. */
-  readonly waitersMax?: number | undefined;
   /** Called with a waiter whose deadline has passed. Must free it, and may free others. */
   readonly onDue: (waiter: Waiter<Entry, Wanted, Result>, now: Millis) => void;
   /** Called after a waiter was cancelled. It may have been the last one of this entry. */
@@ -63,12 +59,10 @@ export interface WaitersOptions<Entry, Wanted extends WaitOptions, Result> {
 }
 
 export class Waiters<Entry extends Waitable<Entry, Wanted, Result>, Wanted extends WaitOptions, Result> {
-  readonly #max: number;
   readonly #deadlines: DeadlineQueue<Waiter<Entry, Wanted, Result>>;
   readonly #onCancelled: (entry: Entry) => void;
 
-  constructor({ clock, waitersMax = waitersMaxDefault, onDue, onCancelled }: WaitersOptions<Entry, Wanted, Result>) {
-    this.#max = waitersMax;
+  constructor({ clock, onDue, onCancelled }: WaitersOptions<Entry, Wanted, Result>) {
     this.#deadlines = new DeadlineQueue(clock, (now) => {
       // Thousands may be due together if this process was paused.
       const turns = new Turns(clock);
@@ -82,11 +76,9 @@ export class Waiters<Entry extends Waitable<Entry, Wanted, Result>, Wanted exten
     return this.#deadlines.size;
   }
 
-  /** Returns an error if a new caller may not wait: `cancelled` or `rate-limited`. */
+  /** Returns `cancelled` if a new caller has gone already. */
   rejectReason(cancel: Cancel | undefined): AgentError | undefined {
-    if (cancel?.aborted === true) return cancelledError();
-    if (this.size < this.#max) return undefined;
-    return new AgentError("rate-limited", { message: `Cannot wait: ${this.#max} blocking queries are waiting already` });
+    return cancel?.aborted === true ? cancelledError() : undefined;
   }
 
   /**

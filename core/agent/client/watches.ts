@@ -30,8 +30,6 @@ type Request = SharedRead<QueryKind, object>;
 export interface CoalescedWatchesOptions {
   readonly clock: Clock;
   readonly config: () => { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis };
-  /** 200,000 by default. */
-  readonly waitersMax?: number;
   /** Makes one call and renders its answer. `blocking.wait` is never 0. */
   readonly send: (request: Request, blocking: BlockingOptions | undefined) => Promise<CachedResult<object>>;
 }
@@ -70,7 +68,6 @@ export class CoalescedWatches {
     this.#options = options;
     this.#waiters = new Waiters({
       clock: options.clock,
-      waitersMax: options.waitersMax,
       onDue: ({ entry }, now) => this.#onDue(entry, now),
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });

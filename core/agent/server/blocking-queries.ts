@@ -59,7 +59,6 @@ export interface QueryCacheOptions {
     readonly maxWait: Millis;
     readonly renderedMax?: number;
     readonly renderedBytesMax?: number;
-    readonly waitersMax?: number;
   };
   /** Returns the current metadata for a result of this index. */
   readonly meta: (index: LogIndex) => ReadMeta;
@@ -103,7 +102,6 @@ export class QueryCache {
     this.#streams = new ResultStreams(options);
     this.#waiters = new Waiters({
       clock: options.clock,
-      waitersMax: options.limits.waitersMax,
       onDue: ({ entry }, now) => this.#onDue(entry, now),
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });

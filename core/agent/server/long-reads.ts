@@ -28,7 +28,7 @@ import type { Steps } from "../../types/steps.ts";
 
 /**
  * The maximum numbers of waiting jobs. Each one has somebody who waits for its answer. One change
- * wakes the watchers of all tokens at once, so they have a bound of their own, like all waiters.
+ * wakes the watchers of all tokens at once, so they have a much higher bound.
  */
 const jobsMax = { reads: 1024, watches: 200_000 } as const;
 /** The delay after an answer for watchers is this many times the duration of its job. */

@@ -12,7 +12,6 @@ import { jsonString, sortByBytes } from "../../../core/go/json-write.ts";
 import { inTurns } from "../../../core/limits/turns.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { aclFilteredHeaders, callerOf, canReadCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
@@ -115,14 +114,10 @@ function sorted<Entry>(entries: ReadonlyMap<string, Entry>): [string, Entry][] {
   return ids.map((id) => [id, entries.get(id) as Entry]);
 }
 
-/** The maximum number of waiting requests. Further ones are refused. */
-const localWaitersMax = 10_000;
-
 /** Waits for a change of the agent's own services and checks, for /v1/agent/service/:id?hash=. */
 class LocalChanges {
   readonly #local: LocalApi;
   readonly #clock: Clock;
-  #waiters = 0;
 
   constructor(local: LocalApi, clock: Clock) {
     this.#local = local;
@@ -134,20 +129,16 @@ class LocalChanges {
   }
 
   /**
-   * Resolves after a change since `version`, at the deadline, or when cancelled. Rejects if too
-   * many requests are waiting.
+   * Resolves after a change since `version`, at the deadline, or when cancelled. The memory for
+   * connections bounds the number of waiting requests.
    */
   wait(version: number, deadline: Millis, cancel: Cancel): Promise<void> {
     if (this.#local.version !== version || cancel.aborted) return Promise.resolve();
-    if (this.#waiters >= localWaitersMax)
-      throw new AgentError("rate-limited", { message: "Too many requests wait for a service to change" });
-    this.#waiters++;
     return new Promise((resolve) => {
       const done = (): void => {
         unfollow();
         timer.cancel();
         cancel.removeEventListener("abort", done);
-        this.#waiters--;
         resolve();
       };
       const unfollow = this.#local.follow(done);

@@ -9,12 +9,11 @@ interface Entry {
   readonly waiters: Set<Waiter<Entry, WaitOptions, string>>;
 }
 
-function world(waitersMax?: number) {
+function world() {
   const clock = new VirtualClock();
   const entry: Entry = { waiters: new Set() };
   const waiters: Waiters<Entry, WaitOptions, string> = new Waiters({
     clock,
-    waitersMax,
     onDue: (waiter, now) => waiters.resolve(waiter, `late at ${now}`),
     onCancelled: () => {},
   });
@@ -41,12 +40,16 @@ describe("Waiters", () => {
     assert.equal(clock.pending, 0);
   });
 
-  it("Waiters rejects a wait that is already cancelled or exceeds waitersMax", () => {
-    const { waiters, add } = world(1);
+  it("Waiters rejects a wait that is already cancelled", () => {
+    const { waiters } = world();
     const gone = new CancelSource();
     gone.abort(undefined);
     assert.deepEqual([waiters.rejectReason(gone)?.code, waiters.rejectReason(undefined)], ["cancelled", undefined]);
-    void add(100);
-    assert.equal(waiters.rejectReason(undefined)?.code, "rate-limited");
+  });
+
+  it("Waiters has no fixed total that one client could use up", () => {
+    const { waiters, add } = world();
+    for (let count = 0; count < 200_000; count++) void add(100);
+    assert.equal(waiters.rejectReason(undefined), undefined);
   });
 });

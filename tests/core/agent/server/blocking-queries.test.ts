@@ -333,15 +333,6 @@ describe("QueryCache", () => {
     assert.equal(read.index, 1);
   });
 
-  it("QueryCache rate-limits blocking queries beyond waitersMax", async () => {
-    const world = new World({ waitersMax: 1 });
-    world.set("k", "v");
-    world.begin(world.key("k"), 1);
-    const refused = world.begin(world.key("k"), 1);
-    await settle();
-    assert.equal((refused.error as { code?: string }).code, "rate-limited");
-  });
-
   it("QueryCache.stop rejects blocking queries and releases all entries, timers and watches", async () => {
     const world = new World();
     world.set("k", "v");
