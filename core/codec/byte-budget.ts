@@ -2,6 +2,8 @@ import type { Bytes } from "../types/bytes.ts";
 import { Malformed } from "./msgpack.ts";
 import type { ByteSource } from "./value-stream.ts";
 
+export const budgetExceededMessage = "too many unfinished messages are held at once";
+
 /**
  * Limits the bytes of unfinished messages on all connections together. Each message alone may be
  * within its limit while a thousand of them are too much.
@@ -89,5 +91,5 @@ export class BudgetedByteSource implements ByteSource {
 }
 
 function tooManyUnfinished(): Malformed {
-  return new Malformed("too many unfinished messages are held at once");
+  return new Malformed(budgetExceededMessage);
 }

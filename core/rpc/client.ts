@@ -113,10 +113,14 @@ export class RpcClient {
     }
   }
 
-  /** How many bytes have arrived in the first session with a server. 0 without one. */
+  /** How many bytes have arrived in the current sessions with a server. 0 without one. */
   bytesReceivedFrom(address: Address): number {
-    const session = this.#sessions.get(this.#keyOf(address, 0));
-    return (session && this.#open.get(session)?.bytesReceived) ?? 0;
+    let bytes = 0;
+    for (let number = 0; ; number++) {
+      const session = this.#sessions.get(this.#keyOf(address, number));
+      if (session === undefined) return bytes;
+      bytes += this.#open.get(session)?.bytesReceived ?? 0;
+    }
   }
 
   /**

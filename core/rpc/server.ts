@@ -8,7 +8,7 @@
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
 
-import { type ByteAllowance, ByteBudget, ByteReservation } from "../codec/byte-budget.ts";
+import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
@@ -59,6 +59,8 @@ export interface RpcCall {
    * that the caller has gone.
    */
   readonly push?: ((body: Encodable) => Promise<void>) | undefined;
+  /** For a handler that holds more memory than a blocking query does. */
+  readonly account?: Pick<ConnectionAccount, "take" | "give"> | undefined;
 }
 
 export interface RpcServerOptions {
@@ -403,7 +405,8 @@ class Server implements RpcServer {
   ): Promise<readonly Bytes[] | StreamedBody | undefined> {
     try {
       const push = "cancel" in stream ? (reply: Encodable) => send(stream, encodeResponse(request, "", reply)) : undefined;
-      const body = await handler(new Fields(request.args), { method: request.method, from: stream.remote, cancel, push });
+      const call = { method: request.method, from: stream.remote, cancel, push, account: stream.account };
+      const body = await handler(new Fields(request.args), call);
       return body instanceof StreamedBody ? body : encodeResponse(request, "", body);
     } catch (error) {
       this.#requestErrors.add(1);
@@ -419,8 +422,10 @@ class Server implements RpcServer {
    */
   #malformedResponse(request: RpcRequest, decodeError: Malformed, stream: ByteStream): readonly Bytes[] {
     this.#requestErrors.add(1);
-    if (!isClosed(decodeError)) this.#options.logger.log("error", `rpc: ${decodeError.message}`, { conn: from(stream) });
-    return encodeResponse(request, `rpc: ${decodeError.message}`, {});
+    const message = `rpc: ${decodeError.message}`;
+    if (decodeError.message === budgetExceededMessage) this.#refusals.log(message, { conn: from(stream) });
+    else if (!isClosed(decodeError)) this.#options.logger.log("error", message, { conn: from(stream) });
+    return encodeResponse(request, message, {});
   }
 
   /** The error text of Go's net/rpc for an unknown method. */

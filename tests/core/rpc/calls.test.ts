@@ -294,6 +294,10 @@ describe("the server port", () => {
     const { world, client } = await serving({ "Test.Wait": () => new Promise(() => {}), "Status.Ping": async () => ({}) });
     const waiting = Array.from({ length: 4096 }, () => client.call(at, "Test.Wait", {}).catch(() => undefined));
     await world.settle(client.call(at, "Status.Ping", {}));
+    await world.pass(1000);
+    const before = client.bytesReceivedFrom(at);
+    await world.settle(client.call(at, "Status.Ping", {}));
+    assert.ok(client.bytesReceivedFrom(at) > before, "a server that answers in the second session is not silent");
     await client.close();
     await world.settle(Promise.all(waiting));
   });
@@ -320,7 +324,7 @@ describe("the server port", () => {
     assert.equal(refused.length, 5);
     for (const { code, message } of refused)
       assert.deepEqual([code, message], ["rate-limited", "rpc: too many unfinished messages are held at once"]);
-    assert.equal(lines.length, 5);
+    assert.equal(lines.length, 1);
     assert.equal(await world.settle(other.call(at, "Test.Size", args)), 150_000);
     // Refused requests hold no memory, so a small request on the same connection succeeds.
     assert.equal(await world.settle(greedy.call(at, "Test.Size", { Value: new Uint8Array(10_000) })), 10_000);

@@ -22,7 +22,7 @@ import {
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
-import { rejected } from "../../../types/errors.ts";
+import { AgentError, rejected } from "../../../types/errors.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { type Steps, visitAll } from "../../../types/steps.ts";
 import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";
@@ -41,6 +41,8 @@ export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding">
   readonly aclStore: Pick<StoreApi, "readShared">;
 }
 
+/** The memory of a subscription with a feed of its own, beyond that of its stream. */
+const subscriptionBytes = 4096;
 /** A client decodes a reply of about this size in one go. */
 const replyBytes = 16_384;
 
@@ -69,11 +71,17 @@ class SubscribeHandlers {
     });
   }
 
-  async subscribe(args: Fields, { cancel, push }: RpcCall): Promise<CloseReason> {
+  async subscribe(args: Fields, { cancel, push, account }: RpcCall): Promise<CloseReason> {
     if (push === undefined) throw rejected("Cannot subscribe on a connection without yamux");
     const subject = this.#subjectOf(args);
     if (!this.#options.store.hasLeader() || this.#options.lag.isBehind) return "no-leader";
-    return this.#serve(subject, { token: args.text("Token"), cancel, push });
+    if (account?.take(subscriptionBytes) === false)
+      throw new AgentError("rate-limited", { message: "RPC rate limit exceeded: too little memory is left for a subscription" });
+    try {
+      return await this.#serve(subject, { token: args.text("Token"), cancel, push });
+    } finally {
+      account?.give(subscriptionBytes);
+    }
   }
 
   async serviceIndex(args: Fields, { cancel }: RpcCall): Promise<Encodable> {

@@ -6,6 +6,7 @@ import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { Fields } from "../../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/codec/msgpack.ts";
 import { decodeEvents, type SubscriptionEvents } from "../../../../core/endpoints/subscribe.ts";
+import { ConnectionBudget } from "../../../../core/limits/connection-budget.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { noLag } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -99,5 +100,28 @@ describe("ResultsFilteredByACLs of a subscription", () => {
     assert.equal(await isFilteredAfter(register("secret", {})), true);
     assert.deepEqual(sentAsFiltered, [true, false, true]);
     assert.equal(new Set(sent).size, 1);
+  });
+});
+
+describe("the memory of Health.Subscribe", () => {
+  it("Health.Subscribe charges its connection until it ends, and is refused without room", async () => {
+    const fixture = new Fixture();
+    fixture.grant("t", "service:web:read");
+    const handlers = new Map(subscribeHandlers({ ...fixture, lag: noLag, datacenter: "dc1" }));
+    const method = "Health.Subscribe";
+    const handler = handlers.get(method) ?? assert.fail(method);
+    const args = new Fields(decode(encode({ ServiceName: "web", Token: "t" })));
+    const budget = new ConnectionBudget(8000);
+    const account = budget.open({ port: "8300", host: "10.0.0.2", evict() {} }, 0);
+    const cancel = new CancelSource();
+    const subscribe = () => handler(args, { method, from: { host: "10.0.0.2", port: 1 }, cancel, push: async () => {}, account });
+
+    const first = subscribe();
+    await assert.rejects(subscribe(), { code: "rate-limited" });
+    assert.equal(budget.bytes, 4096);
+
+    cancel.abort(undefined);
+    await Promise.allSettled([first]);
+    assert.equal(budget.bytes, 0);
   });
 });
