@@ -109,6 +109,7 @@ export function createHttpServer(
         http2,
         handshakes,
         rejections,
+        refusals,
       });
       if ("path" in options.at && (await removeStaleSocket(options.at.path)))
         logger.child("agent").log("warn", "Replacing socket", { path: options.at.path });
@@ -139,6 +140,7 @@ interface Resources {
   readonly http2: Http2;
   readonly handshakes: HttpsHandshakes;
   readonly rejections: FairSemaphore;
+  readonly refusals: RefusalLog;
 }
 
 /** All connections of one listener. */
@@ -331,6 +333,11 @@ class Connections implements SharedServerContext {
     if (this.#sweeping !== undefined) return;
     this.#now = this.#clock.monotonic();
     this.#sweepSoon();
+  }
+
+  onHeadersTooLarge(): void {
+    const message = "Refusing requests whose headers are too large. Raise http_config.max_header_bytes";
+    this.#resources.refusals.log(message, { limit: this.headerBytesMax });
   }
 
   failed(error: unknown): void {

@@ -474,6 +474,7 @@ export class Agent implements AgentApi {
       clock,
       limits,
       requestLimiter: this.#role.requestLimiter,
+      logger: runtime.logger.child("agent"),
       metrics,
       tokens,
       reboot: this.#reboot,

@@ -23,8 +23,9 @@ import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.
 import { requireValidCommand } from "../catalog/model/validate-command.ts";
 import type { AgentConfig } from "../config/config.ts";
 import { RateLimit } from "../limits/rate-limit.ts";
+import { RefusalLog } from "../limits/refusal-log.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Counter, Metrics } from "../ports/telemetry.ts";
+import type { Counter, Logger, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Reboot } from "./local/reboot.ts";
 import type { RequestAdmission } from "./role.ts";
@@ -35,6 +36,7 @@ export interface AgentStoreOptions {
   readonly clock: Clock;
   readonly limits: () => AgentConfig["limits"];
   readonly requestLimiter?: RequestAdmission | undefined;
+  readonly logger: Pick<Logger, "log">;
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
@@ -52,10 +54,11 @@ export class AgentStore implements StoreApi {
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
   readonly #requestLimiter: RequestAdmission | undefined;
+  readonly #refusals: RefusalLog;
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, requestLimiter, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
+  constructor({ store, clock, limits, requestLimiter, logger, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
     this.#onSessionCreated = onSessionCreated;
     this.#store = store;
     this.#tokens = tokens;
@@ -63,6 +66,7 @@ export class AgentStore implements StoreApi {
     this.#clock = clock;
     this.#limits = limits;
     this.#requestLimiter = requestLimiter;
+    this.#refusals = new RefusalLog(clock, logger);
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
     this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
@@ -160,6 +164,10 @@ export class AgentStore implements StoreApi {
     this.#calls.add(1);
     if (this.#limit.take(this.#clock.monotonic(), rpcRate, rpcMaxBurst)) return;
     this.#exceeded.add(1);
+    this.#refusals.log("Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst", {
+      rate: rpcRate,
+      burst: rpcMaxBurst,
+    });
     throw new AgentError("rate-limited", { message: "RPC rate limit exceeded" });
   }
 }

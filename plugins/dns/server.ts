@@ -3,6 +3,7 @@
 import type { AgentApi } from "../../core/api/agent.ts";
 import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -36,6 +37,8 @@ const waitingBytes = 8192;
  * gets no further lookup.
  */
 const abandonedMax = 4096;
+const droppedMessage =
+  "Dropping DNS queries that cannot wait for the servers or recursors, because they are too many or too long. No setting raises this limit, but dns_config.use_cache makes fewer wait";
 
 export interface DnsServerOptions {
   readonly agent: AgentApi;
@@ -53,6 +56,7 @@ export class DnsServer {
   readonly #options: DnsServerOptions;
   readonly #domainQuery: Sample;
   readonly #ptrQuery: Sample;
+  readonly #refusals: RefusalLog;
   #settings: Settings;
   readonly #waiting = new FairSemaphore(waitingMax);
   /** The number of abandoned lookups, by client. */
@@ -60,6 +64,7 @@ export class DnsServer {
 
   constructor(options: DnsServerOptions) {
     this.#options = options;
+    this.#refusals = new RefusalLog(options.clock, options.logger);
     const labels = { node: options.agent.config.nodeName };
     this.#domainQuery = options.metrics.sample("dns.domain_query", labels);
     this.#ptrQuery = options.metrics.sample("dns.ptr_query", labels);
@@ -116,7 +121,7 @@ export class DnsServer {
       return this.#delegate(query, client, settings);
     }
     const abandoned = this.#abandoned;
-    if (abandoned.size > 0 && (abandoned.get(client.host) ?? 0) * abandoned.size >= abandonedMax) return this.#drop();
+    if (abandoned.size > 0 && (abandoned.get(client.host) ?? 0) * abandoned.size >= abandonedMax) return this.#drop(client);
     const question = questionOf(query, client, settings);
     const outcome = this.#options.lookup.find(target, question, settings);
     const kept = outcome instanceof Promise ? this.#wait(query, client) : query;
@@ -198,10 +203,13 @@ export class DnsServer {
    * Copies a query, so that it can wait. Returns undefined if too many queries are waiting already.
    */
   #wait(query: DnsQuery, client: QuerySender): DnsQuery | undefined {
-    return query.packet.length <= waitingPacketBytesMax && this.#waiting.hasRoom(client.host) ? cloneQuery(query) : this.#drop();
+    return query.packet.length <= waitingPacketBytesMax && this.#waiting.hasRoom(client.host)
+      ? cloneQuery(query)
+      : this.#drop(client);
   }
 
-  #drop(): undefined {
+  #drop({ host }: QuerySender): undefined {
+    this.#refusals.log(droppedMessage, { client: host });
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }

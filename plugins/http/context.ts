@@ -6,6 +6,7 @@ import { readCacheKey } from "../../core/api/read-key.ts";
 import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
 import type { QueryKind, QueryOf, QueryResults, ResultItemOf } from "../../core/catalog/model/queries.ts";
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces } from "../../core/go/json-write.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import type { InternalContext } from "../../core/plugin/plugin.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Compression } from "../../core/ports/compression.ts";
@@ -36,6 +37,7 @@ export interface ApiContext {
   readonly compression: Compression | undefined;
   readonly crypto: Crypto;
   readonly logger: Logger;
+  readonly refusals: RefusalLog;
   readonly metrics: Metrics;
   /** Absent if the runtime cannot measure the machine. */
   readonly host?: Pick<Host, "report" | "profiler" | "memory">;
@@ -53,7 +55,8 @@ export function apiContext({ agent, runtime }: Pick<InternalContext<unknown>, "a
   // Operators look for failed requests under Consul's name, whichever plugin serves the route.
   const logger = runtime.logger.child("agent").child("http");
   const { clock, compression, crypto, metrics, host, logFollow } = runtime;
-  return { agent, clock, compression, crypto, logger, metrics, ...(host && { host }), ...(logFollow && { logFollow }) };
+  const refusals = new RefusalLog(clock, logger);
+  return { agent, clock, compression, crypto, logger, refusals, metrics, ...(host && { host }), ...(logFollow && { logFollow }) };
 }
 
 /** A read needs `render`, or `list`, or both. */

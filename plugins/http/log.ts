@@ -2,6 +2,7 @@
 
 import { formatDuration } from "../../core/go/duration.ts";
 import { redactTokenParameter } from "../../core/go/http-url.ts";
+import type { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
@@ -59,6 +60,11 @@ export function logError(context: { readonly logger: Logger }, request: Logged, 
   if (error instanceof HttpError || (error instanceof AgentError && unlogged.has(error.code))) return;
   if (isRequestLimitError(error)) return;
   context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortAccessor(messageOf(error), request) });
+}
+
+/** Logs that a body was refused for its size. `setting` is the key that allows a larger one. */
+export function logTooLarge(context: { readonly refusals: RefusalLog }, { from }: Logged, setting: string): void {
+  context.refusals.log(`Refusing requests that are too large. Raise ${setting}`, { client: from.host });
 }
 
 export function logFinished(context: { readonly logger: Logger }, request: Logged, took: Millis): void {

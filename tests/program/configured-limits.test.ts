@@ -68,7 +68,18 @@ describe("configured limits", () => {
       const statusFor = async (length: number) =>
         (await agent.request("GET", "/v1/status/leader", undefined, { "X-Long": "x".repeat(length) })).status;
       assert.deepEqual([await statusFor(2_000_000), await statusFor(2_010_000)], [200, 431]);
+      await agent.said(/headers are too large\. Raise http_config\.max_header_bytes/);
     }));
+
+  it("a value or transaction that is too large is logged with the setting that allows it", () =>
+    withAgent("limits { kv_max_value_size = 10 txn_max_req_len = 10 }", async (agent) => {
+      for (const path of ["/v1/kv/key", "/v1/txn"]) await agent.request("PUT", path, "x".repeat(11));
+      await agent.said(/too large\. Raise limits\.kv_max_value_size/);
+      await agent.said(/too large\. Raise limits\.txn_max_req_len/);
+    }));
+
+  it("a server whose memory is full names the setting that gives it more", () =>
+    withAgent("", (agent) => agent.said(/memory is over 85 % full.*CONSUL_MEMORY_MIB/).then(() => {}), 40));
 });
 
 describe("a snapshot that is too large for the memory", () => {

@@ -103,6 +103,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   }
 
   #refuse({ status, body }: Omit<ParseFailure, "reason">): Promise<void> {
+    if (status === 431) this.#owner.onHeadersTooLarge?.();
     this.#isRefused = !this.#isResponding;
     return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
   }

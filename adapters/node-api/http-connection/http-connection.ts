@@ -42,6 +42,8 @@ export interface SharedServerContext {
   /** Answers requests that `direct` has declined. */
   readonly fetch: (request: IncomingRequest) => Promise<FetchResponse>;
   readonly headerBytesMax: number;
+  /** Hears of a request that is refused because of `headerBytesMax`. */
+  onHeadersTooLarge?(): void;
   /** Reports an error that `direct` or `fetch` threw, which they should not do. */
   failed(error: unknown): void;
   now(): Millis;
@@ -523,6 +525,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   #refuse({ status, reason, body }: ParseFailure): void {
+    if (status === 431) this.#owner.onHeadersTooLarge?.();
     const request = this.#request;
     this.#request = undefined;
     request?.clientGone();

@@ -7,6 +7,7 @@ import { SnapshotRouter } from "../../archive/remote.ts";
 import { Catalog } from "../../catalog/catalog.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { rpcEndpoints } from "../../endpoints/endpoints.ts";
+import { RefusalLog } from "../../limits/refusal-log.ts";
 import { createResponseBudget } from "../../limits/response-budget.ts";
 import { Peers } from "../../peers/peers.ts";
 import { leaderRoutines } from "../../plugin/server.ts";
@@ -204,6 +205,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     sessions,
     requests,
     requestLimiter,
+    refusals: new RefusalLog(clock, logger),
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>

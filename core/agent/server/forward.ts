@@ -20,6 +20,7 @@
 
 import type { AgentConfig } from "../../config/config.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
@@ -58,6 +59,7 @@ export interface ForwardedRequest<Value> {
 export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
+  readonly refusals?: Pick<RefusalLog, "log">;
   readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure" | "isSuperseded">;
 }
 
@@ -199,7 +201,12 @@ export class LeaderForwarder {
    */
   #hold(deadline: Millis, pause: Millis | undefined, cancel: Cancel | undefined): Promise<void> {
     if (cancel?.aborted === true) return Promise.reject(cancelledError());
-    if (this.#held.size >= heldMax) return Promise.reject(tooManyHeldError);
+    if (this.#held.size >= heldMax) {
+      this.#options.refusals?.log("Refusing requests, because too many wait for a leader. No setting raises this limit", {
+        limit: heldMax,
+      });
+      return Promise.reject(tooManyHeldError);
+    }
     const { clock } = this.#options;
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {

@@ -14,7 +14,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
-import { memoryShare, memoryShareBytes, processBytesMax, unlimitedMemory } from "../../limits/memory-shares.ts";
+import { memoryRemedy, memoryShare, memoryShareBytes, processBytesMax, unlimitedMemory } from "../../limits/memory-shares.ts";
 import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -96,10 +96,11 @@ export class MemoryBudget {
     this.#budget = memoryShare("data", this.#limits);
     this.#least = Math.min(this.#budget.heap, this.#budget.total);
     this.#knownAt = options.clock.monotonic();
+    const logRemedy = `${memoryRemedy("data", this.#limits)} at each server, or delete keys or deregister services`;
     this.#stateLog = new BudgetLog(options, {
       ok: "memory is sufficient again",
-      low: `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${remedy}`,
-      full: `memory is over 85 % full, so a leader refuses writes that add data. ${remedy}`,
+      low: `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${logRemedy}`,
+      full: `memory is over 85 % full, so a leader refuses writes that add data. ${logRemedy}`,
     });
   }
 

@@ -35,6 +35,7 @@ import {
 import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
 import type { Clock } from "../../ports/mod.ts";
 import type { Bytes } from "../../types/bytes.ts";
@@ -83,6 +84,7 @@ export interface ServerStoreOptions {
   readonly budget: Pick<MemoryBudget, "admit">;
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
+  readonly refusals?: Pick<RefusalLog, "log">;
   /** Counts what followers forward. All other requests were counted before they got here. */
   readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }

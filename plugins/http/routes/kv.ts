@@ -10,6 +10,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { kvVersionJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
+import { logTooLarge } from "../log.ts";
 import { isPretty, parseWriteOptions, type ReadParameters, readParametersRefusingNs, refuseUnprintableName } from "../query.ts";
 import type { QueryValues } from "../query-string.ts";
 import { booleanReply, HttpError, jsonBody } from "../reply.ts";
@@ -154,6 +155,7 @@ async function kvBody(context: ApiContext, request: HttpRequest): Promise<Bytes>
     return await request.body(kvMaxValueSize);
   } catch (error) {
     if (error instanceof AgentError && error.code === "too-large") {
+      logTooLarge(context, request, "limits.kv_max_value_size");
       throw new HttpError(413, `${error.message} See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`);
     }
     throw error;

@@ -43,6 +43,7 @@ import {
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { largeReply } from "../large-reply.ts";
+import { logTooLarge } from "../log.ts";
 import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
 import { HttpError, jsonBody, jsonHeaders, jsonReply } from "../reply.ts";
 import { txnResultJson } from "../shapes.ts";
@@ -163,19 +164,20 @@ function outcomeJson({ results, errors }: Outcome, meta: ReadMeta | undefined): 
 async function readOps(context: ApiContext, request: HttpRequest): Promise<readonly TxnOp[]> {
   const { limits } = context.agent.config;
   const bytesMax = Math.max(limits.txnMaxReqLen, limits.kvMaxValueSize);
-  const given = await decodeOps(request, bytesMax);
+  const given = await decodeOps(context, request, bytesMax);
   if (given.length > txnOpsMax)
     throw new HttpError(413, `Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
   return given.flatMap((op) => txnOp(op, limits.kvMaxValueSize, context.agent.config.datacenter));
 }
 
-async function decodeOps(request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
+async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
   try {
     const decoded = decodeAs(txnOps, parseLiteralJsonBody(await request.body(bytesMax)), { unknownFields: "refuse" });
     return Array.isArray(decoded) ? (decoded as readonly Decoded[]).map((op) => asStruct(op) ?? {}) : [];
   } catch (error) {
     if (error instanceof JsonError) throw new HttpError(400, `Failed to parse body: ${error.message}`);
     if (error instanceof AgentError && error.code === "too-large") {
+      logTooLarge(context, request, "limits.txn_max_req_len");
       throw new HttpError(413, `${error.message} See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`);
     }
     throw error;

@@ -20,7 +20,14 @@ function setUp(rpcRate: number, rpcMaxBurst: number, requestLimiter?: RequestAdm
   } as unknown as StoreApi;
   const clock = new VirtualClock();
   const limits = { rpcRate, rpcMaxBurst } as never;
-  return { requests, clock, limited: new AgentStore({ metrics: noMetrics, store, clock, limits: () => limits, requestLimiter }) };
+  const logged: string[] = [];
+  const logger = { log: (_level: string, message: string) => void logged.push(message) };
+  return {
+    requests,
+    logged,
+    clock,
+    limited: new AgentStore({ logger, metrics: noMetrics, store, clock, limits: () => limits, requestLimiter }),
+  };
 }
 
 describe("AgentStore rate limiting", () => {
@@ -47,6 +54,13 @@ describe("AgentStore rate limiting", () => {
     await limited.write({ kind: "barrier" });
     await limited.renewSession("id");
     assert.deepEqual(admitted, ["nodes", "nodes", "barrier", "Session.Renew"]);
+  });
+
+  it("AgentStore logs once that rpc_rate refuses requests, and names the setting", async () => {
+    const { logged, limited } = setUp(0, 0);
+    for (const id of ["a", "b"]) await assert.rejects(limited.renewSession(id), rejection);
+    assert.equal(logged.length, 1);
+    assert.match(logged.join(), /Raise limits\.rpc_rate/);
   });
 
   it("AgentStore counts each request once against rpc_rate and rejects those beyond rpc_max_burst", async () => {

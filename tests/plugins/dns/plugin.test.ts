@@ -591,6 +591,7 @@ describe("DNS recursion", () => {
       [4096, 4096, 4096],
     );
     assert.equal(bench.telemetry.sums["dns.queries_dropped"], 3);
+    assert.equal(bench.telemetry.logged.filter((line) => line === `warn | ${client.host}`).length, 1);
   });
 
   /** Asks with two recursors, which send what `reply` returns. "ext" has the host a.example. */

@@ -24,6 +24,7 @@ import type { Command, CommandResult } from "../../../core/catalog/model/command
 import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/model/queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { Logger, LogLevel, LogMonitor, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
@@ -152,7 +153,16 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
   const writeLog = (level: LogLevel, line: string): void => {
     for (const follower of followers) if (rank(level) >= rank(follower.level)) follower.take(line);
   };
-  const context = { agent, clock, compression, crypto, logger, metrics: silentMetrics, logFollow };
+  const context = {
+    agent,
+    clock,
+    compression,
+    crypto,
+    logger,
+    refusals: new RefusalLog(clock, logger),
+    metrics: silentMetrics,
+    logFollow,
+  };
   const executor = { execute: () => Promise.reject(new Error("Only whole agents execute prepared queries")) };
   // Certificates need a server, so tests/plugins/connect asks for them.
   const connect = connectRoutes(context, {} as ConnectApi);

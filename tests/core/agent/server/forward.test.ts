@@ -31,6 +31,34 @@ describe("LeaderForwarder", () => {
     await clock.advance(100);
     assert.equal(response, "new");
   });
+
+  it("LeaderForwarder logs that it refuses a request because too many wait for a leader", async () => {
+    const logged: string[] = [];
+    const forwarder = new LeaderForwarder({
+      clock: new VirtualClock(),
+      raft: {
+        leader: () => undefined,
+        isLeader: () => false,
+        isSoleVoter: () => false,
+        writeFailure: undefined,
+        isSuperseded: () => false,
+      },
+      currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
+      refusals: { log: (message) => void logged.push(message) },
+    });
+    const send = () =>
+      forwarder.forward({
+        here: () => assert.fail("no leader"),
+        there: () => assert.fail("no leader"),
+        repeatable: true,
+        ends: undefined,
+      });
+    const held = Promise.allSettled(Array.from({ length: heldMax }, send));
+    await assert.rejects(send(), { code: "no-leader" });
+    assert.match(logged.join(), /too many wait for a leader/);
+    forwarder.stop();
+    await held;
+  });
 });
 
 describe("LeaderForwarder at a leader with request limits", () => {
