@@ -214,7 +214,7 @@ export class Catalog {
     for (const { node } of this.#tables.nodes.freeze().values()) yield this.#tables.checks.get(caseInsensitiveKey(node, checkId));
   }
 
-  /** Rates all services as they are now. The steps may run while commands are applied. */
+  /** Rates all services as they are at the first step. Commands may be applied between steps. */
   rateServices(now: LeaderTime): ReturnType<typeof rateCatalog> {
     return rateCatalog(this.#tables, now);
   }

@@ -22,7 +22,8 @@ export function createServiceGaugeEmitter(clock: Clock, metrics: Metrics, catalo
   function* count(isLeader: boolean): Steps<void> {
     const ended = series;
     series = new Map();
-    function set(key: string, gauge: ReturnType<Metrics["gauge"]>, value: number): void {
+    function set(key: string, create: () => ReturnType<Metrics["gauge"]>, value: number): void {
+      const gauge = ended.get(key) ?? create();
       ended.delete(key);
       series.set(key, gauge);
       gauge.set(value);
@@ -31,14 +32,14 @@ export function createServiceGaugeEmitter(clock: Clock, metrics: Metrics, catalo
     const named = rated && (yield* chooseNamed(rated));
     for (const [state, services] of Object.entries(rated ?? {})) {
       const status = labelOf[state] ?? state;
-      set(state, metrics.gauge("health.services", { status }), services.length);
+      set(state, () => metrics.gauge("health.services", { status }), services.length);
       for (const [name, counts] of services) {
         if (!named?.has(name)) continue;
         // In Kubernetes, Prometheus gives every target a label `service` of its own.
-        set(`service ${state} ${name}`, metrics.gauge("health.service_status", { service_name: name, status }), 1);
+        set(`service ${state} ${name}`, () => metrics.gauge("health.service_status", { service_name: name, status }), 1);
         for (const [own, sum] of Object.entries(counts)) {
           const labels = { service_name: name, status: labelOf[own] ?? own };
-          if (sum > 0) set(`instances ${own} ${name}`, metrics.gauge("health.service_instances", labels), sum);
+          if (sum > 0) set(`instances ${own} ${name}`, () => metrics.gauge("health.service_instances", labels), sum);
         }
         yield;
       }

@@ -30,16 +30,21 @@ export function parseDurationMillis(duration = ""): number {
   return parsed.kind === "duration" ? parsed.millis : 0;
 }
 
-const isMaintenance = ({ CheckID }: CheckStatus): boolean =>
-  CheckID === "_node_maintenance" || CheckID.startsWith("_service_maintenance:");
+const isMaintenance = (checkId: string): boolean =>
+  checkId === "_node_maintenance" || checkId.startsWith("_service_maintenance:");
+
+/** True if the state of such a check is "ok", which has no effect on the state of an instance. */
+export function isCheckOk(checkId: string, status: string): boolean {
+  return status === "passing" && !isMaintenance(checkId);
+}
 
 /**
  * An agent registers a check as critical and without output. A result can look the same, such as
  * that of a silent script, so the record must also be unchanged since its creation.
  */
 export function awaitsFirstResult(check: CheckStatus): boolean {
-  const { Status, Output, Type, CreateIndex, ModifyIndex } = check;
-  return Status === "critical" && Output === "" && Boolean(Type) && CreateIndex === ModifyIndex && !isMaintenance(check);
+  const { CheckID, Status, Output, Type, CreateIndex, ModifyIndex } = check;
+  return Status === "critical" && Output === "" && Boolean(Type) && CreateIndex === ModifyIndex && !isMaintenance(CheckID);
 }
 
 const firstResultDelayMax = 60_000;
@@ -52,8 +57,8 @@ export const startingTimeMax = ({ Interval }: CheckStatus): number => parseDurat
 
 /** `waited` is the time in milliseconds for which the check is known to have had no result. */
 export function checkState(check: CheckStatus, waited = 0): CheckState {
-  if (isMaintenance(check)) return "maint";
-  if (check.Status === "passing") return "ok";
+  if (isCheckOk(check.CheckID, check.Status)) return "ok";
+  if (isMaintenance(check.CheckID)) return "maint";
   if (check.Status === "warning") return "warn";
   return awaitsFirstResult(check) && waited < startingTimeMax(check) ? "starting" : "crit";
 }
@@ -114,19 +119,26 @@ export function* rateInstances<Service extends NodeService, Check extends NodeCh
     node.Checks ?? [],
     (check) => checksById.get(foldCase(check.ServiceID))?.push(check) ?? checksById.set(foldCase(check.ServiceID), [check]),
   );
-  const byId = new Map<string, RatedInstance<Service, Check>>();
-  const onlyIdByName = new Map<string, string>();
+  const ofNode = checksById.get("") ?? [];
+  const instances: RatedInstance<Service, Check>[] = [];
   const proxies: RatedInstance<Service, Check>[] = [];
   yield* visitAll(node.Services ?? [], (record) => {
-    const [id, name] = [foldCase(record.ID), foldCase(record.Service)];
-    const checks = [...(checksById.get("") ?? []), ...(checksById.get(id) ?? [])];
-    const health = instanceState(checks.map((check) => checkState(check, check.waited)));
+    // The leader leaves out the checks that are ok, so most of its nodes have none.
+    const checks = checksById.size === 0 ? [] : ofNode.concat(checksById.get(foldCase(record.ID)) ?? []);
+    const health = checks.length === 0 ? "ok" : instanceState(checks.map((check) => checkState(check, check.waited)));
     const instance = { record, health, ownHealth: health, checks, sidecars: [] };
-    if (record.Kind === "connect-proxy") return void proxies.push(instance);
+    if (record.Kind === "connect-proxy") proxies.push(instance);
+    else instances.push(instance);
+  });
+  if (proxies.length === 0) return instances;
+
+  const byId = new Map<string, RatedInstance<Service, Check>>();
+  const onlyIdByName = new Map<string, string>();
+  yield* visitAll(instances, (instance) => {
+    const [id, name] = [foldCase(instance.record.ID), foldCase(instance.record.Service)];
     byId.set(id, instance);
     onlyIdByName.set(name, onlyIdByName.has(name) ? "" : id);
   });
-  const instances = [...byId.values()];
   yield* visitAll(proxies, (proxy) => {
     const { DestinationServiceName: name = "", DestinationServiceID: id } = proxy.record.Proxy ?? {};
     const served = byId.get(id ? foldCase(id) : (onlyIdByName.get(foldCase(name)) ?? ""));

@@ -91,7 +91,7 @@ interface WholeNode extends NodeInfo {
 }
 
 /** Freezes the tables when it is called, not when the first item is read. */
-export function frozenNodes(tables: Tables): Iterable<WholeNode> {
+function frozenNodes(tables: Tables): Iterable<WholeNode> {
   const nodes = tables.nodes.freeze();
   const services = tables.services.freeze();
   const checks = tables.checks.freeze();

@@ -1,12 +1,12 @@
 /** The outages, and the catalog as the input of the rule that rates services. */
-import type { Steps } from "../../types/steps.ts";
-import { rateServices, type ServicesByState } from "../health/health.ts";
+import { type Steps, visitAll } from "../../types/steps.ts";
+import { isCheckOk, rateServices, type ServicesByState } from "../health/health.ts";
 import { type Evaluation, nonZeroIndex, type OutageRecord } from "../model/queries.ts";
-import type { LeaderTime } from "../model/records.ts";
+import type { CheckRecord, LeaderTime } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";
+import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
-import { frozenNodes } from "./dumps.ts";
 
 export function outages(tables: Tables, resultFilter?: ResultFilter): Evaluation<readonly OutageRecord[]> {
   const watchTopics = [topics.outages];
@@ -14,10 +14,19 @@ export function outages(tables: Tables, resultFilter?: ResultFilter): Evaluation
   return { index: nonZeroIndex(tables.maxIndex(...watchTopics)), result, watchTopics, invalidationTopics: [] };
 }
 
-export function rateCatalog(tables: Tables, now: LeaderTime): Steps<ServicesByState> {
-  const nodes = mapLazily(frozenNodes(tables), ({ services, checks }) => ({
-    Services: mapLazily(services, ({ id, service, kind, proxy }) => ({ ID: id, Service: service, Kind: kind, Proxy: proxy })),
-    Checks: mapLazily(checks, (check) => ({
+/** Rates the tables as they are at the first step. */
+export function* rateCatalog(tables: Tables, now: LeaderTime): Steps<ServicesByState> {
+  const [nodes, services, checks] = [tables.nodes.freeze(), tables.services.freeze(), tables.checks.freeze()];
+  const removed = outages(tables).result.map(({ service }) => service);
+  const checksByNode = yield* unhealthyChecksByNode(checks.values());
+  const contents = mapLazily(nodes.keys(), (key) => ({
+    Services: mapLazily(services.valuesOf(`${key}\0`), ({ id, service, kind, proxy }) => ({
+      ID: id,
+      Service: service,
+      Kind: kind,
+      Proxy: proxy,
+    })),
+    Checks: mapLazily(checksByNode.get(key) ?? [], (check) => ({
       CheckID: check.checkId,
       ServiceID: check.serviceId,
       Status: check.status,
@@ -29,8 +38,20 @@ export function rateCatalog(tables: Tables, now: LeaderTime): Steps<ServicesBySt
       waited: now - (check.since ?? 0),
     })),
   }));
-  const removed = outages(tables).result.map(({ service }) => service);
-  return rateServices(nodes, removed);
+  return yield* rateServices(contents, removed);
+}
+
+/** Nearly all checks pass, and those do not affect a rating. */
+function* unhealthyChecksByNode(checks: Iterable<CheckRecord>): Steps<ReadonlyMap<string, readonly CheckRecord[]>> {
+  const byNode = new Map<string, CheckRecord[]>();
+  yield* visitAll(checks, (check) => {
+    if (isCheckOk(check.checkId, check.status)) return;
+    const key = caseInsensitiveKey(check.node);
+    const ofNode = byNode.get(key) ?? [];
+    ofNode.push(check);
+    byNode.set(key, ofNode);
+  });
+  return byNode;
 }
 
 function* mapLazily<From, To>(items: Iterable<From>, convert: (item: From) => To): Generator<To> {

@@ -141,6 +141,19 @@ describe("the gauges of services", () => {
     assert.deepEqual(await gauges("health", false), []);
   });
 
+  it("the service gauges count a maintenance check even if its status is passing", async () => {
+    const { report, gauges } = setUp();
+    report("db", "passing", { checkId: "_service_maintenance:db" });
+    assert.deepEqual(await gauges("service_status"), ["db maintenance 1"]);
+  });
+
+  it("the service gauges count a failing check on a node whose name has capitals", async () => {
+    const { catalog, gauges } = setUp();
+    const checks = [checkFields("alive", { serviceId: "db", status: "critical" })];
+    catalog.apply(1, registration("Node-A", { service: serviceFields("db", { service: "db" }), checks }));
+    assert.deepEqual(await gauges("service_status"), ["db down 1"]);
+  });
+
   it("the service gauges keep a crashed service down beside an instance that starts or is in maintenance", async () => {
     const { play, report, gauges } = setUp();
     play(`maintain db-2, ${crash("db-1")}, ${crash("web-1")}`);
