@@ -9,6 +9,8 @@ import type { SharedReplyRead } from "./shared.ts";
 
 /** The maximum number of remembered targets. */
 const hotTargetsMax = 8192;
+/** How many of them may have been read only once. More would fill the old generation in a scan. */
+const readOnceMax = 128;
 /** Longer targets are not remembered, which also limits the memory. */
 export const hotTargetBytesMax = 512;
 
@@ -16,7 +18,7 @@ export const hotTargetBytesMax = 512;
 export type UrlToQueryCache = LruCache<string, SharedReplyRead>;
 
 export function createUrlToQueryCache(budget?: CacheBudget): UrlToQueryCache {
-  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, a1inMax: 512 });
+  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, a1inMax: readOnceMax });
 }
 
 export interface UrlWithIndexAndWait {

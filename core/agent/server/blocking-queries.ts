@@ -35,7 +35,12 @@ import { ResultStreams } from "./result-streams.ts";
 /** How many encoded responses are kept, and how many bytes they may have together. */
 const renderedMaxDefault = 20_000;
 const renderedBytesMaxDefault = 64 * 1024 * 1024;
-/** How many of them may be negative (see {@link SharedRead.isNegative}). */
+/**
+ * How many of them may have been read only once. During a scan, these survive each collection of
+ * the young generation, which comes every few hundred reads, and then stay until a full collection.
+ */
+const readOnceMax = 128;
+/** How many may be negative (see {@link SharedRead.isNegative}). */
 const negativeMax = 256;
 /**
  * How many waiters are answered in one go. Other work has its turn before the next ones, such as
@@ -108,7 +113,7 @@ export class QueryCache {
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
     const { renderedMax = renderedMaxDefault, renderedBytesMax: bytesMax = renderedBytesMaxDefault } = options.limits;
-    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, a1inMax: 512 };
+    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, a1inMax: readOnceMax };
     this.#rendered = new LruCache(renderedMax, { ...retention, onEvicted: (entry) => this.#evict(entry) });
   }
 
@@ -377,8 +382,10 @@ export class QueryCache {
     entry.cached = cached;
     const { key, isNegative } = entry.request;
     const bytes = typeof rendered.bytes === "number" ? rendered.bytes : defaultResponseBytes;
-    if (isNegative?.(rendered)) this.#negative.set(key, entry);
-    this.#rendered.set(key, entry, bytes);
+    // Negative responses have their own limit, so they need not displace others from A1in.
+    const skipsA1in = isNegative?.(rendered) === true;
+    if (skipsA1in) this.#negative.set(key, entry);
+    this.#rendered.set(key, entry, bytes, skipsA1in);
     return cached;
   }
 

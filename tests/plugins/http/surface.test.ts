@@ -189,7 +189,7 @@ describe("cached reads", () => {
       for (const target of targets) await send(agent, { target });
       return targets.filter((target) => agent.app.hot.get(target) !== undefined).length;
     };
-    assert.ok((await countCachedAfterReading()) <= 512);
+    assert.ok((await countCachedAfterReading()) <= 128);
     assert.equal(await countCachedAfterReading(), 8192);
   });
 

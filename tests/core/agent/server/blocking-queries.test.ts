@@ -259,7 +259,7 @@ describe("QueryCache", () => {
     assert.equal(world.queryCache.counts.rendered, 1);
   });
 
-  it("QueryCache keeps 512 responses that were read once, beside those read again and those with waiters", async () => {
+  it("QueryCache keeps 128 responses that were read once, beside those read again and those with waiters", async () => {
     const world = new World();
     const scan = async (prefix: string): Promise<void> => {
       for (let at = 0; at < 1000; at++) {
@@ -273,7 +273,7 @@ describe("QueryCache", () => {
     await scan("a");
     await world.queryCache.read(world.key("a0"));
     await scan("b");
-    assert.deepEqual([world.queryCache.counts.rendered, world.queryCache.counts.entries], [513, 514]);
+    assert.deepEqual([world.queryCache.counts.rendered, world.queryCache.counts.entries], [129, 130]);
     assert.ok(world.queryCache.now("kv/a0"));
     world.set("watched", "new");
     assert.ok((await waiting).meta.index > meta.index);
