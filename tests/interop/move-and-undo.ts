@@ -247,7 +247,7 @@ function testOutdatedLogs(consul: string): void {
       (address) => address !== "",
     );
     assert.equal(leader, `${network}.1:8300`);
-    // Consul 1.8 cannot replace the outdated entries of the third server, so a commit needs another.
+    // Consul 1.8 cannot replace the outdated entries of the third server, so the second is needed.
     await stop(3);
     await start(consul, 2);
     await expectAllKeys();
