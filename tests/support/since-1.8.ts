@@ -14,6 +14,8 @@ const changedFields: Readonly<Record<string, string>> = {
   ft_si: '"1"',
   "Mode|Peer|SamenessGroup|PeerName|ServiceSocketPath|Interval|Timeout": '""',
   GRPCTLSPort: "-1",
+  RequestLimitsMode: "0",
+  "RequestLimitsReadRate|RequestLimitsWriteRate": String.raw`1\.7976931348623157e\+308`,
   "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
   "NotModified|ResultsFilteredByACLs": "false",
   "TransparentProxy|ConnectNative|ConnectedWithProxy": "(?:true|false)",

@@ -196,10 +196,10 @@ function interfaces(config: AgentConfig): JsonObject {
     HTTPSPort: ports.https,
     Cache: { EntryFetchMaxBurst: config.cache.fetchMaxBurst, EntryFetchRate: Math.min(config.cache.fetchRate, Number.MAX_VALUE) },
     RPCMaxBurst: config.limits.rpcMaxBurst,
-    RPCRateLimit: rateJson(limits.rpcRate),
+    RPCRateLimit: Number.isFinite(limits.rpcRate) ? limits.rpcRate : -1,
     RequestLimitsMode: ["disabled", "permissive", "enforcing"].indexOf(limits.requestLimits.mode),
-    RequestLimitsReadRate: rateJson(limits.requestLimits.readRate),
-    RequestLimitsWriteRate: rateJson(limits.requestLimits.writeRate),
+    RequestLimitsReadRate: Math.min(limits.requestLimits.readRate, Number.MAX_VALUE),
+    RequestLimitsWriteRate: Math.min(limits.requestLimits.writeRate, Number.MAX_VALUE),
     UnixSocketGroup: config.unixSockets.group,
     UnixSocketMode: config.unixSockets.mode,
     UnixSocketUser: config.unixSockets.user,
@@ -357,8 +357,3 @@ const switchedOff: JsonObject = {
   // The handlers of watches may hold secrets in any argument or header.
   Watches: [],
 };
-
-/** JSON has no Infinity. */
-function rateJson(rate: number): number {
-  return Number.isFinite(rate) ? rate : -1;
-}
