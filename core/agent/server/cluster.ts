@@ -16,12 +16,15 @@ import type { PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
 
+/** A leader that has been silent for more milliseconds may be about to be replaced. */
+const leaderSilenceMax = 1000;
+
 export interface ClusterOptions {
   readonly nodeId: NodeId;
   readonly members: Members;
   readonly identities: Pick<NodeIdentityGuard, "servers">;
   readonly datacenters: DatacenterRouter;
-  readonly raft: Pick<RaftNode, "leader" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
+  readonly raft: Pick<RaftNode, "leader" | "lastContact" | "isLeader" | "servers" | "handOver" | "transferLeadership">;
   readonly store: Pick<ServerStore, "fresh">;
   readonly autopilot: Pick<Autopilot, "remove">;
   readonly health: Pick<ClusterHealthMonitor, "current">;
@@ -31,7 +34,7 @@ export interface ClusterOptions {
 export function createServerClusterApi(options: ClusterOptions): InternalClusterApi {
   const { nodeId, members, raft, datacenters, store, autopilot, calls } = options;
   const awaitLeader = async (): Promise<void> => {
-    if (raft.leader() === undefined) await store.fresh("default");
+    if (raft.leader() === undefined || raft.lastContact() > leaderSilenceMax) await store.fresh("default");
   };
   return {
     ...gossipApi(members),
