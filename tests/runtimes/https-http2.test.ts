@@ -186,10 +186,11 @@ describe("the streams of an HTTP/2 connection", () => {
     assert.equal(text((await client.response(1)).body), "one, two");
   });
 
-  it("the HTTP/2 server returns 429 while a client leaves too many distinct large responses unread", async (test) => {
+  it("the HTTP/2 server returns 429 while a client without a credential leaves too many distinct large responses unread", async (test) => {
     const memory = new Uint8Array(80_000_000);
     const direct = ({ target }: DirectRequest) => plain(target === "/shared" ? memory : memory.subarray(1));
-    const client = await (await serving(test, { direct })).peer();
+    const withoutClientCertificates = () => ({ ...tlsOptions("server"), verifyPeer: false });
+    const client = await (await serving(test, { direct, tls: withoutClientCertificates })).peer();
     client.send(...ids(8).map((id) => requestFrame(id, { ":path": id < 10 ? "/shared" : "/own" })));
     const statuses = () => ids(8).map((id) => client.stream(id).headers[":status"]);
     await client.until(() => !statuses().includes(undefined));
