@@ -425,6 +425,9 @@ export const defaultLimits: RaftLimits = {
   trailingBytesMax: 32 * 1024 * 1024,
 };
 
+/** The heartbeat timeout of a quiet cluster without `raft_multiplier`. */
+const adaptiveHeartbeatMin: Millis = 800;
+
 /**
  * The timeouts of Consul 1.8 for a `raft_multiplier` from 1 to 10, or those of dev mode. Without a
  * multiplier, Consul's default is the maximum of an adaptive heartbeat timeout. The other timeouts
@@ -432,7 +435,7 @@ export const defaultLimits: RaftLimits = {
  */
 export function raftTiming(multiplier: number | undefined, devMode: boolean): RaftTiming {
   if (devMode) return { heartbeat: 35, election: 52, lease: 20 };
-  if (multiplier === undefined) return { ...raftTiming(raftMultiplierDefault, false), heartbeatMin: 800 };
+  if (multiplier === undefined) return { ...raftTiming(raftMultiplierDefault, false), heartbeatMin: adaptiveHeartbeatMin };
   return { heartbeat: 1000 * multiplier, election: 1000 * multiplier, lease: 500 * multiplier, readLease: 100 };
 }
 

@@ -30,7 +30,7 @@ import { beginTransfer } from "./transfer.ts";
 
 /** Heartbeat rounds that a leader sends per heartbeat timeout. */
 const roundsPerTimeout = 10;
-/** The same for the minimum of an adaptive timeout, which by default gives ten rounds a second. */
+/** Heartbeat rounds per minimum of an adaptive timeout. By default, that is ten a second. */
 const roundsPerTimeoutMin = 8;
 /**
  * The maximum number of rounds whose sending times are remembered. An answer to an older round

@@ -33,8 +33,8 @@ const heldMax = 256;
 /** A write is slow after this share of an election timeout, by default half a second. */
 const slowDiskShare = 1 / 10;
 /**
- * A follower waits for an announced timeout, and at random for up to this share of it more. The
- * range can be narrow, because pre-votes break ties (election.ts).
+ * A follower adds a random delay of up to this share to the timeout that its leader has announced.
+ * The range can be narrow, because pre-votes break ties (election.ts).
  */
 const announcedSpread = 1 / 4;
 

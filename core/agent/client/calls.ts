@@ -275,8 +275,8 @@ export class ServerCalls {
   }
 
   /**
-   * Resolves with whether to make another attempt. Each server is tried once at once. Further
-   * attempts back off, because they add to the load that the servers are shedding.
+   * Resolves with whether to make another attempt. Each server gets one attempt without a delay.
+   * Further attempts back off, because they add to the load that the servers are shedding.
    */
   async #waitAfterRateLimit(attempt: number, deadline: Millis, cancel: Cancel | undefined): Promise<boolean> {
     const { servers, clock, random, holdTimeout, rejectReason } = this.#options;

@@ -87,7 +87,10 @@ export class Reconciliation {
   readonly #missed = new Set<string>();
   /** The catalog's index at {@link start}. */
   #startIndex: LogIndex = 0;
-  /** The node IDs of the members at the last restore. They have replaced none of its agents. */
+  /**
+   * The node IDs of the members at the last restore. If the snapshot has another ID for such a
+   * member's node, no agent was replaced, so the node's sessions stay.
+   */
   #idsAtRestore: ReadonlySet<string> = new Set();
   /** When this server started, on the monotonic clock. */
   readonly #createdAt: Millis;

@@ -67,7 +67,7 @@ export class Reboot {
   #pendingBoot: string | undefined;
   /** False if the agent only waits until the node is its own. */
   #hasRebooted = false;
-  /** When a leader first answered, and the index of the sessions then. Later ones are not old. */
+  /** When a leader first answered. A session with a higher index was created after the boot. */
   #firstRead: { readonly at: Millis; readonly index: LogIndex } | undefined;
   #attempt: Promise<"done" | "denied"> | undefined;
   #timer: Timer | undefined;

@@ -16,7 +16,7 @@ import type { PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
 
-/** A leader that has been silent for more milliseconds may be about to be replaced. */
+/** In milliseconds. A leader that has been silent for longer may be about to be replaced. */
 const leaderSilenceMax = 1000;
 
 export interface ClusterOptions {

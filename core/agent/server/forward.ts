@@ -94,7 +94,7 @@ export class LeaderForwarder {
     const { raft, clock, currentConfig } = this.#options;
     let deadline: Millis | undefined;
     let cancel: Cancel | undefined;
-    let refusals = 0;
+    let rateLimitRetries = 0;
     for (;;) {
       if (this.#stopped) throw shuttingDown();
       let refusal: unknown;
@@ -114,7 +114,9 @@ export class LeaderForwarder {
       }
       if (refusal !== undefined) {
         if (clock.monotonic() >= deadline || this.#held.size >= heldForRateLimitMax) throw refusal;
-        await this.#hold(deadline, backoffDelay(requestLimitBackoff(currentConfig().rpcHoldTimeout), refusals++), cancel);
+        const delay = backoffDelay(requestLimitBackoff(currentConfig().rpcHoldTimeout), rateLimitRetries);
+        rateLimitRetries++;
+        await this.#hold(deadline, delay, cancel);
         continue;
       }
       // A single server that cannot write has no election to wait for.
@@ -170,7 +172,10 @@ export class LeaderForwarder {
     return [...this.#pending].some(({ position, timer }) => position !== undefined && timer !== undefined);
   }
 
-  /** Sends the writes that will never be committed again. The commit index must be current. */
+  /**
+   * Repeats each write that the former leader can no longer commit, by failing it with `no-leader`.
+   * The commit index must be current.
+   */
   resendSupersededWrites(): void {
     for (const { position, fail } of [...this.#pending])
       if (position !== undefined && this.#options.raft.isSuperseded(position)) fail(noLeader());
