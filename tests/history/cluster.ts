@@ -55,7 +55,6 @@ const launcher = `sh -c 'mount --bind "$HISTORY_BOOT_ID" /proc/sys/kernel/random
 const commonArgs = [
   "-retry-interval=1s",
   "-hcl=disable_update_check = true",
-  "-hcl=performance { raft_multiplier = 2 }",
   // A server keeps its place, however long a fault lasts.
   "-hcl=autopilot { cleanup_dead_servers = false }",
   // A client agent that leaves for its upgrade would leave the catalog, too.
@@ -63,6 +62,9 @@ const commonArgs = [
   // The log is short, so a server that was away often needs a snapshot.
   '-hcl=raft_snapshot_threshold = 1024 raft_snapshot_interval = "5s" raft_trailing_logs = 256',
 ];
+
+/** For programs whose default election timeout of 5 to 10 s outlasts the short faults. */
+export const shortElectionTimeout = "-hcl=performance { raft_multiplier = 2 }";
 
 const roleArgs = { voter: ["-server", "-bootstrap-expect=3"], replica: ["-server"], client: [] };
 

@@ -5,6 +5,7 @@
 import { it } from "../support/harness.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { findPeer } from "../support/peer.ts";
+import { shortElectionTimeout } from "./cluster.ts";
 import { fillsDisk, longFaults, shortFaults } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
@@ -24,7 +25,7 @@ else
     {
       name: "Consul 1.8.7",
       path: consul.path,
-      args: { voter: [neverPromote], replica: [neverPromote], client: [] },
+      args: { voter: [neverPromote, shortElectionTimeout], replica: [neverPromote, shortElectionTimeout], client: [] },
       // Consul has no stream of changes.
       watchKinds: ["default", "consistent", "health"],
       // After its disk was full, Consul can panic with "log not found" at its next start.

@@ -2,7 +2,7 @@
 import type { Millis } from "../../core/types/ids.ts";
 import { groupBy, type History, type Impairment, type Op, type Result, select, show } from "./history.ts";
 
-/** The agents of the test have an election timeout of 2 to 4 s. */
+/** They hold for the default election timeout, which grows from about 1 s after false alarms. */
 export const bounds = {
   /**
    * A server notices within an election timeout that it is behind, and holds a request for 7 s. A

@@ -19,7 +19,7 @@ import { bounds } from "./liveness.ts";
 import { upgradeOrder } from "./schedule.ts";
 import { pick, put, type Registrations, untilOk, untilOkOr } from "./workloads.ts";
 
-/** Longer than an election, which takes two to four seconds. */
+/** Longer than an election, unless earlier faults have lengthened the timeout. */
 const faultLength = { min: 5000, max: 8000 };
 /** Long enough that a watcher misses its bound if it sleeps until the fault ends. */
 const lastingFaultLength = { min: bounds.watch + 5000, max: bounds.watch + 10_000 };

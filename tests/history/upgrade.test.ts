@@ -3,6 +3,7 @@ import { builtExecutable } from "../support/executable.ts";
 import { buildOldRelease, missingOldRelease } from "../support/old-release.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
 import { consulPath } from "../support/program.ts";
+import { shortElectionTimeout } from "./cluster.ts";
 import { shortFaults, watchKinds } from "./history.ts";
 import { describeHistory } from "./suite.ts";
 
@@ -14,7 +15,7 @@ if (!missingOldRelease())
     path: consulPath,
     executablePath: await builtExecutable(),
     oldPath: buildOldRelease(),
-    args: { voter: [], replica: ["-read-replica"], client: [] },
+    args: { voter: [shortElectionTimeout], replica: ["-read-replica", shortElectionTimeout], client: [] },
     watchKinds,
     shortFaults,
     // Under these, the old release fails the checks of liveness.
