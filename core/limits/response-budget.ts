@@ -45,7 +45,7 @@ export interface ResponseBudgetOptions {
 /** The response to one call, through all its attempts. All sizes are bytes on the wire. */
 export interface ArrivingResponse {
   readonly method: string;
-  /** False if the call must not be made twice, or must not wait. Its response is only counted. */
+  /** False if the call must not be made twice. Its response is only counted. */
   readonly mayDrop: boolean;
   /** The bytes of the current attempt. The caller begins with 0. */
   received: number;

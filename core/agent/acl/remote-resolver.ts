@@ -6,6 +6,9 @@
  *   extend-cache, async-cache      its permissions go on     denied
  *   deny                           denied                    denied
  *   allow                          all but "acl"             all but "acl"
+ *
+ * Callers can overload the servers or this agent themselves, so a failed lookup proves no outage.
+ * `allow` applies only after `checkServers` has found one. Overload prolongs a cached token once.
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
@@ -35,17 +38,25 @@ const lookupsMax = 512;
 const lookupTimeout: Millis = 10_000;
 const watchPeriod: Millis = 1000;
 
+/**
+ * "up": a server answers lookups, or says that they are too many. "down": none can answer them, for
+ * a reason other than load. "unknown": either may be true, as when a connection is closed at once.
+ */
+export type ServerAvailability = "up" | "down" | "unknown";
+
 export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
+  /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
+  readonly checkServers: () => Promise<ServerAvailability>;
 }
 
 interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
-  /** True if resource exhaustion kept the last lookup from an answer. */
-  wasCrowdedOut?: boolean;
+  /** Resolves with true if overload kept the last lookup from an answer. */
+  wasOverloaded?: Promise<boolean>;
 }
 
 export class RemoteResolver implements Resolver {
@@ -58,6 +69,7 @@ export class RemoteResolver implements Resolver {
   readonly #lookups = new Map<string, Promise<Caller>>();
   readonly #policies: LruCache<string, PolicyRecord>;
   #nextCheck: Timer | undefined;
+  #availability: Promise<ServerAvailability> | undefined;
 
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
@@ -151,27 +163,42 @@ export class RemoteResolver implements Resolver {
     return caller;
   }
 
-  #afterFailure(secret: string, cause: unknown): Caller {
-    const { clock, config } = this.#options;
-    const { downPolicy } = config.acl;
-    const code = cause instanceof AgentError ? cause.code : undefined;
-    const isOutage = code !== undefined && code !== "permission-denied";
-    const entry = this.#known.get(secret);
-    // Callers can cause resource exhaustion themselves. It gives them no permissions, and prolongs
-    // theirs only once.
-    const isOverloaded = code === "rate-limited" || code === "exhausted";
+  async #afterFailure(secret: string, cause: unknown): Promise<Caller> {
+    const { downPolicy } = this.#options.config.acl;
+    const mayBeOutage = cause instanceof AgentError && cause.code !== "permission-denied";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
-    if (isOutage && isExtending && entry !== undefined && !(isOverloaded && entry.wasCrowdedOut)) {
-      entry.wasCrowdedOut = isOverloaded;
-      entry.freshUntil = clock.monotonic() + entry.ttl;
-      return entry.caller;
-    }
+    const entry = this.#known.get(secret);
+    if (mayBeOutage && isExtending && entry !== undefined && (await this.#extend(entry, cause))) return entry.caller;
+
     this.#forget(secret);
     // The token may well be valid, so its owner must be told to try again.
     if (isRetryElsewhereError(cause)) throw cause;
-    if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
+    if (mayBeOutage && downPolicy === "allow" && (await this.#availabilityAfter(cause)) === "down")
+      return this.#callers.withoutRules("allow");
     const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
+  }
+
+  /**
+   * Prolongs the entry by its TTL, unless overload has caused two failures in a row. During an
+   * outage, the request does not wait for the check of the servers.
+   */
+  async #extend(entry: Entry, cause: AgentError): Promise<boolean> {
+    const isOverloaded = this.#availabilityAfter(cause).then((availability) => availability === "up");
+    if ((await entry.wasOverloaded) && (await isOverloaded)) return false;
+
+    entry.wasOverloaded = isOverloaded;
+    entry.freshUntil = this.#options.clock.monotonic() + entry.ttl;
+    return true;
+  }
+
+  /** Lookups that fail at about the same time share one check. */
+  async #availabilityAfter({ code }: AgentError): Promise<ServerAvailability> {
+    if (code === "rate-limited" || code === "exhausted") return "up";
+    this.#availability ??= this.#options.checkServers().finally(() => {
+      this.#availability = undefined;
+    });
+    return this.#availability;
   }
 
   /** The anonymous token is missing until the first leader has made it. */

@@ -92,13 +92,6 @@ const attemptsMax = 100;
 const noRoom = new AgentError("rate-limited", { message: "Too little memory is left for the response" });
 /** A write needs no ping if its server has responded within this time. */
 const responseAgeMax: Millis = 250;
-/**
- * A lookup of a token makes up to three of these calls. If it takes ten seconds, the servers count
- * as down, and `acl.down_policy` may allow everything. Callers must not be able to cause that by
- * load. So these calls never wait for memory, and only briefly for a rate limit.
- */
-const tokenLookupMethods: ReadonlySet<string> = new Set(["ACL.TokenRead", "ACL.RoleResolve", "ACL.PolicyResolve"]);
-const tokenLookupBackoffMax: Millis = 2000;
 
 export class ServerCalls {
   readonly #options: ServerCallsOptions;
@@ -129,8 +122,7 @@ export class ServerCalls {
    */
   async receive<Reply>(call: ServerCall, readBody: ReadBody<Reply>): Promise<Reply> {
     const responses = this.#responses;
-    const mayDrop = call.isRead && !tokenLookupMethods.has(call.method);
-    const response: ArrivingResponse = { method: call.method, mayDrop, received: 0 };
+    const response: ArrivingResponse = { method: call.method, mayDrop: call.isRead, received: 0 };
     try {
       for (let next = call; ; next = withoutBlocking(call)) {
         try {
@@ -195,8 +187,7 @@ export class ServerCalls {
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
           deadline ??= clock.monotonic() + holdTimeout();
-          const until = tokenLookupMethods.has(method) ? Math.min(deadline, begun + tokenLookupBackoffMax) : deadline;
-          if (await this.#waitAfterRateLimit(attempt, until, cancel)) continue;
+          if (await this.#waitAfterRateLimit(attempt, deadline, cancel)) continue;
         }
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });

@@ -86,8 +86,9 @@ export class Client implements Role {
     this.#members = members;
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
+    const checkServers = () => servers.checkAvailability(config.datacenter);
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, cacheBudget }), options.denials)
+      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, checkServers, cacheBudget }), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

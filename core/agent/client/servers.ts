@@ -13,6 +13,8 @@ import { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { ServerAvailability } from "../acl/remote-resolver.ts";
+import { probeAvailability } from "./availability.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 import { candidatesMax, isCurrent, ServerMonitor } from "./server-monitor.ts";
@@ -163,6 +165,12 @@ export class ClientRpcStack {
       this.#servers.failed(server);
     }
     return false;
+  }
+
+  /** Finds out whether the servers, which are those of `datacenter`, can look up tokens. */
+  checkAvailability(datacenter: string): Promise<ServerAvailability> {
+    const addresses = this.#servers.all().map(({ address }) => address);
+    return probeAvailability({ client: this.#client, clock: this.#clock, datacenter }, addresses);
   }
 
   /** Takes over the servers that may be asked. Called for each change of a member. */

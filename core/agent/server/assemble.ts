@@ -210,8 +210,9 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
+  const checkServers = () => datacenters.checkAvailability(primary);
   const resolver = config.acl.isEnabled
-    ? serverResolver({ clock, crypto, config, catalog, store, fetch, cacheBudget })
+    ? serverResolver({ clock, crypto, config, catalog, store, fetch, checkServers, cacheBudget })
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });

@@ -33,6 +33,7 @@ import type { Cancel } from "../../types/cancel.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";
@@ -91,6 +92,13 @@ export class DatacenterRouter {
    */
   store(datacenter: string): ClientStore {
     return this.#servers(datacenter).store;
+  }
+
+  /** Finds out whether the servers of another datacenter can look up tokens. Never rejects. */
+  async checkAvailability(datacenter: string): Promise<ServerAvailability> {
+    // A shutdown forgets all datacenters, which says nothing about them.
+    if (this.#stopping !== undefined) return "unknown";
+    return this.#others.get(datacenter)?.checkAvailability(datacenter) ?? "down";
   }
 
   /** Returns the archives of another datacenter. Throws like {@link store}. */

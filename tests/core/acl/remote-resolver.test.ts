@@ -1,5 +1,5 @@
 import { webCrypto } from "../../../adapters/web/crypto.ts";
-import { RemoteResolver } from "../../../core/agent/acl/remote-resolver.ts";
+import { RemoteResolver, type ServerAvailability } from "../../../core/agent/acl/remote-resolver.ts";
 import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-records.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { CacheBudget } from "../../../core/limits/cache-budget.ts";
@@ -18,6 +18,8 @@ function resolving(more: Partial<AclConfig> = {}) {
     grants: grantsWith(['operator = "read"']) as TokenWithRolesAndPolicies | undefined,
     failure: undefined as ErrorCode | "silence" | undefined,
     callCount: 0,
+    availability: "down" as ServerAvailability | "silence",
+    checkCount: 0,
   };
   const acl = {
     defaultPolicy: "deny",
@@ -35,9 +37,15 @@ function resolving(more: Partial<AclConfig> = {}) {
       return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
     return given === secret ? structuredClone(servers.grants) : undefined;
   };
+  const checkServers = async () => {
+    servers.checkCount++;
+    await settle();
+    return servers.availability === "silence" ? new Promise<never>(() => {}) : servers.availability;
+  };
+  const config = { acl, datacenter: "dc1" };
   const cacheBudget = new CacheBudget({ clock });
   cacheBudget.start();
-  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config: { acl, datacenter: "dc1" }, fetch, cacheBudget });
+  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config, fetch, checkServers, cacheBudget });
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(
@@ -142,6 +150,47 @@ describe("RemoteResolver", () => {
     servers.failure = "connection-closed";
     assert.equal(await level("x".repeat(100_000)), "permission-denied");
     assert.equal((await resolver.resolve("guess")).authorizer.allows("acl", "read"), false);
+  });
+
+  for (const availability of ["up", "unknown"] as const)
+    for (const failure of ["connection-closed", "rejected", "closed", "silence"] as const)
+      it(`RemoteResolver's down_policy allow grants nothing after ${failure} if the servers are ${availability}`, async () => {
+        const { clock, servers, level } = resolving({ downPolicy: "allow" });
+        Object.assign(servers, { failure, availability });
+        const result = level("guess");
+        await clock.advance(10_000);
+        assert.equal(await result, "permission-denied");
+      });
+
+  for (const [availability, second] of [
+    ["up", "permission-denied"],
+    ["unknown", "read"],
+  ] as const)
+    it(`RemoteResolver with extend-cache gives ${second} after two timeouts if the servers are ${availability}`, async () => {
+      const { clock, servers, level } = resolving();
+      await level();
+      Object.assign(servers, { failure: "silence", availability });
+      for (const expected of ["read", second]) {
+        await clock.advance(ttl);
+        const result = level();
+        await clock.advance(10_000);
+        assert.equal(await result, expected);
+      }
+    });
+
+  it("RemoteResolver with extend-cache prolongs a token without waiting for the check of the servers", async () => {
+    const { clock, servers, level } = resolving();
+    await level();
+    Object.assign(servers, { failure: "connection-refused", availability: "silence" });
+    await clock.advance(ttl);
+    assert.equal(await level(), "read");
+  });
+
+  it("RemoteResolver checks the servers once for lookups that fail together", async () => {
+    const { servers, level } = resolving({ downPolicy: "allow" });
+    servers.failure = "connection-refused";
+    await Promise.all([level("a"), level("b"), level("c")]);
+    assert.equal(servers.checkCount, 1);
   });
 
   it("RemoteResolver refreshes a cached token while it rate-limits a flood of unknown ones", async () => {

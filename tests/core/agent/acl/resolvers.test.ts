@@ -47,6 +47,7 @@ function serverWith(more: Partial<AclConfig>) {
     store,
     config: { datacenter: "dc1", acl },
     fetch: async () => grantsWith([]),
+    checkServers: async () => "down",
   });
   return { fixture, state, resolver };
 }

@@ -154,8 +154,8 @@ describe("ServerCalls at servers with request limits", () => {
       holdTimeout: () => 7 * second,
       rejectReason: isRemote ? () => undefined : undefined,
     });
-    const send = (isRead: boolean, method = "KVS.Apply") => {
-      const call = calls.call({ method, args: {}, isRead, needsLeader: isRead, timeout: 60 * second }, () => "done");
+    const send = (isRead: boolean) => {
+      const call = calls.call({ method: "KVS.Apply", args: {}, isRead, needsLeader: isRead, timeout: 60 * second }, () => "done");
       return outcome(
         clock,
         call.catch((error: AgentError) => error.code),
@@ -176,13 +176,6 @@ describe("ServerCalls at servers with request limits", () => {
     assert.deepEqual([result, called.length, logged], ["rate-limited", 9, ["RPC failed to server"]]);
   });
 
-  for (const method of ["ACL.TokenRead", "ACL.RoleResolve", "ACL.PolicyResolve"])
-    it(`ServerCalls gives up a rate-limited ${method} before the lookup of a token would look like an outage`, async () => {
-      const [result, seconds] = await limited(retryElsewhereMessage).send(true, method);
-      assert.equal(result, "rate-limited");
-      assert.ok(seconds <= 3, `${seconds} s on the virtual clock`);
-    });
-
   it("ServerCalls tries each server of another datacenter once if they limit a call", async () => {
     const { called, send } = limited(retryElsewhereMessage, { isRemote: true });
     const [result] = await send(true);
@@ -197,7 +190,7 @@ describe("ServerCalls at servers with request limits", () => {
 });
 
 describe("ServerCalls without memory for responses", () => {
-  it("ServerCalls delays a read whose response has no room, but never the lookup of a token", async () => {
+  it("ServerCalls delays a read whose response has no room until it fails with rate-limited", async () => {
     const clock = new VirtualClock();
     const logger = { log: () => {} } as unknown as Logger;
     const responses = new ResponseBudget({ clock, logger, part: "responses", limits: { heap: 1, total: 1 } });
@@ -227,7 +220,6 @@ describe("ServerCalls without memory for responses", () => {
       );
     };
     assert.equal((await send("KVS.List"))[0], "rate-limited");
-    assert.equal((await send("ACL.PolicyResolve"))[0], "done");
   });
 });
 

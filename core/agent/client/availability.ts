@@ -1,0 +1,75 @@
+/**
+ * Tells an outage of the servers from overload, after the lookup of a token has failed. The error
+ * of the lookup cannot tell: a server that is short of memory resets streams and closes
+ * connections, and a call that backs off or waits for memory runs into its timeout.
+ *
+ * So each server is asked for a token that does not exist. That call takes the same path as a
+ * lookup, but is made only once, and its reply is too small to wait for memory.
+ */
+import { isUnknownTokenError } from "../../acl/denial.ts";
+import { ownTokenCall } from "../../endpoints/acl-resolve.ts";
+import { argsOf } from "../../endpoints/dispatch/method.ts";
+import { leaderCall } from "../../endpoints/status.ts";
+import type { Address, Clock } from "../../ports/mod.ts";
+import type { RpcClient } from "../../rpc/client.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
+import { hasErrorCode, messageOf } from "../../types/errors.ts";
+import type { Millis } from "../../types/ids.ts";
+import type { ServerAvailability } from "../acl/remote-resolver.ts";
+import { isRemoteDatacenterOutage } from "./calls.ts";
+
+/** Longer than a busy server lets a TLS handshake wait (limits/unauthenticated.ts). */
+const probeTimeout: Millis = 5000;
+const unusedSecret = "00000000-0000-0000-0000-000000000000";
+
+export interface AvailabilityOptions {
+  readonly client: Pick<RpcClient, "call" | "bytesReceivedFrom">;
+  readonly clock: Clock;
+  /** The datacenter of the servers. */
+  readonly datacenter: string;
+}
+
+/** Never rejects. Without any address, the servers are down. */
+export async function probeAvailability(options: AvailabilityOptions, addresses: readonly Address[]): Promise<ServerAvailability> {
+  const results = await Promise.all(addresses.map((address) => probeServer(options, address)));
+  if (results.includes("up")) return "up";
+  return results.includes("unknown") ? "unknown" : "down";
+}
+
+async function probeServer({ client, clock, datacenter }: AvailabilityOptions, address: Address): Promise<ServerAvailability> {
+  const bytesBefore = client.bytesReceivedFrom(address);
+
+  // A server answers this at once, also while the other call waits for a leader or for the primary.
+  let leader: string | undefined;
+  client
+    .call(address, leaderCall.method, {}, { timeout: probeTimeout })
+    .then((reply) => {
+      leader = leaderCall.result(reply);
+    })
+    .catch(() => undefined);
+
+  const call = ownTokenCall(unusedSecret);
+  const args = argsOf(call, { datacenter, token: unusedSecret, consistency: "stale" });
+  try {
+    // The timeout of a call does not cover the wait for its connection.
+    await withTimeout(clock, probeTimeout, client.call(address, call.method, args, { timeout: probeTimeout }));
+    return "up";
+  } catch (error) {
+    if (!hasErrorCode(error, "timeout")) return availabilityAfter(error);
+    const isSilent = client.bytesReceivedFrom(address) === bytesBefore;
+    return isSilent || leader === "" ? "down" : "unknown";
+  }
+}
+
+/** Only errors that load cannot cause mean "down". */
+function availabilityAfter(error: unknown): ServerAvailability {
+  if (isUnknownTokenError(error) || hasErrorCode(error, "rate-limited")) return "up";
+  if (hasErrorCode(error, "connection-refused") || hasErrorCode(error, "no-leader")) return "down";
+
+  // Consul's servers pass the call on to the primary datacenter.
+  if (hasErrorCode(error, "no-datacenter")) return "down";
+  if (hasErrorCode(error, "rejected") && isRemoteDatacenterOutage(error)) return "down";
+
+  // Servers cannot check tokens until their own ACLs are turned on.
+  return messageOf(error).endsWith("ACL support disabled") ? "down" : "unknown";
+}

@@ -1,0 +1,67 @@
+import { probeAvailability } from "../../../../core/agent/client/availability.ts";
+import { retryElsewhereMessage } from "../../../../core/limits/request-limit-errors.ts";
+import type { Address } from "../../../../core/ports/net.ts";
+import { errorFromText } from "../../../../core/rpc/client.ts";
+import { AgentError, type ErrorCode } from "../../../../core/types/errors.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
+import { VirtualClock } from "../../../support/virtual-clock.ts";
+
+interface Server {
+  /** The outcome of the lookup. By default, it hangs. */
+  readonly lookup?: AgentError | "reply";
+  /** The reply to `Status.Leader`. By default, there is none. */
+  readonly leader?: string;
+}
+
+async function probe(...servers: readonly Server[]): Promise<string> {
+  const clock = new VirtualClock();
+  const received = servers.map(() => 0);
+  const call = async ({ port }: Address, method: string) => {
+    const { lookup, leader } = servers[port] as Server;
+    const outcome = method === "Status.Leader" ? leader : lookup;
+    if (outcome === undefined) return new Promise<never>(() => {});
+    if (outcome instanceof AgentError) throw outcome;
+    received[port] = 1;
+    return outcome;
+  };
+  const client = { call, bytesReceivedFrom: ({ port }: Address) => received[port] as number };
+  const addresses = servers.map((_, port) => ({ host: "server", port }));
+  const result = probeAvailability({ client, clock, datacenter: "dc1" }, addresses);
+  await clock.advance(5000);
+  return result;
+}
+
+const answers = (text: string): Server => ({ lookup: errorFromText(text) });
+const fails = (code: ErrorCode, message = "failed"): Server => ({ lookup: new AgentError(code, { message }) });
+
+describe("probeAvailability", () => {
+  for (const [what, server, expected] of [
+    ["replies", { lookup: "reply" }, "up"],
+    ["does not know the token", answers("ACL not found"), "up"],
+    ["limits its requests", answers(retryElsewhereMessage), "up"],
+    ["resets the stream", fails("connection-closed"), "unknown"],
+    ["closes the connection during the handshake", fails("connection-closed", "rpc error getting client: EOF"), "unknown"],
+    ["answers with any other error", answers("Too many new tokens wait to be checked. Try again shortly"), "unknown"],
+    ["has a leader, but holds the lookup", { leader: "10.0.0.1:8300" }, "unknown"],
+    ["this agent has no descriptor for", fails("exhausted"), "unknown"],
+    ["this agent has stopped calling", fails("closed"), "unknown"],
+    ["refuses the connection", fails("connection-refused"), "down"],
+    ["sends nothing", {}, "down"],
+    ["waits for a leader", { leader: "" }, "down"],
+    ["has found no leader", answers("No cluster leader"), "down"],
+    ["knows no primary datacenter", answers("No path to datacenter"), "down"],
+    ["cannot reach the primary datacenter", answers("Remote DC has no server currently reachable"), "down"],
+    ["has no ACLs", answers("ACL support disabled"), "down"],
+  ] as const)
+    it(`probeAvailability reports "${expected}" for a server that ${what}`, async () => {
+      assert.equal(await probe(server), expected);
+    });
+
+  it('probeAvailability reports "down" only if every known server is down', async () => {
+    const [down, unknown, up] = [fails("connection-refused"), fails("connection-closed"), answers("ACL not found")];
+    assert.deepEqual(
+      [await probe(), await probe(down, down), await probe(down, unknown), await probe(down, unknown, up)],
+      ["down", "down", "unknown", "up"],
+    );
+  });
+});
