@@ -24,6 +24,7 @@ import { adaptProvider } from "./extensions/providers.ts";
 import { addRoute } from "./extensions/routes.ts";
 import { addSnapshotTarget } from "./extensions/snapshot-targets.ts";
 import { TaskRunner } from "./extensions/tasks.ts";
+import { createPluginWarnings } from "./extensions/warnings.ts";
 import { parseLifecycle } from "./parse.ts";
 import type { Plugin, PluginContext, PluginLifecycle } from "./plugin.ts";
 import { createPluginClient } from "./plugin-client.ts";
@@ -135,6 +136,7 @@ export class PluginInstance implements InternalPlugin {
       config: this.#options.config,
       consul: client,
       logger: createPluginLogger(logger),
+      warnings: createPluginWarnings(scope),
       node: { id: agent.nodeId, name: nodeName, address: advertiseAddr, datacenter, isServer: server },
       signal: stopping.signal,
       addRoute: (route) => addRoute(duringSetup(), route),

@@ -22,6 +22,7 @@ import type { Metric } from "./extensions/metric-sinks.ts";
 import type { PluginMiddleware } from "./extensions/middleware.ts";
 import type { PluginRoute } from "./extensions/routes.ts";
 import type { Task } from "./extensions/tasks.ts";
+import type { PluginWarnings } from "./extensions/warnings.ts";
 import type { Schema } from "./support/schema.ts";
 
 /**
@@ -84,6 +85,8 @@ export interface PluginContext<Config = unknown> {
   readonly consul: Client;
   /** Writes to the agent's log, under the plugin's name. */
   readonly logger: PluginLogger;
+  /** Reports lasting problems to `consul doctor`, the web UI and the metrics, at any time. */
+  readonly warnings: PluginWarnings;
   /** The node of the agent in which the plugin runs. */
   readonly node: LocalNode;
   /** Aborted when the plugin begins to stop. */

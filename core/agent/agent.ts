@@ -52,6 +52,7 @@ import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
+import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
@@ -74,6 +75,7 @@ import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.t
 import type { createServer } from "./server/server.ts";
 import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
+import { WarningReporter } from "./warning-reporter.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -126,6 +128,7 @@ export class Agent implements AgentApi {
   readonly keyring: Role["keyring"];
   readonly autopilot: Role["autopilot"];
   readonly hooks: Hooks;
+  readonly warnings: Warnings;
 
   readonly #dependencies: AgentDependencies;
   readonly #logger: Logger;
@@ -140,6 +143,7 @@ export class Agent implements AgentApi {
   readonly #joins: ConfiguredJoins;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
+  readonly #warningReporter: WarningReporter;
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
   #checks: ChecksDriver | undefined;
@@ -159,6 +163,8 @@ export class Agent implements AgentApi {
     this.#config = config;
     this.#logger = logger;
     this.#localState = state;
+    this.warnings = new Warnings(clock);
+    this.#warningReporter = new WarningReporter({ logger, metrics });
     this.#configureMetrics([]);
     this.nodeId = nodeId;
     this.cacheBudget = new CacheBudget(runtime);
@@ -534,6 +540,7 @@ export class Agent implements AgentApi {
       currentConfig: () => this.#config,
       tokens: this.tokens,
       cacheBudget: this.cacheBudget,
+      warnings: this.warnings,
       denials: new DenialLog(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),
@@ -615,6 +622,8 @@ export class Agent implements AgentApi {
     this.tls.expiry.emitMetrics();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+    this.#plugins.raiseWarnings();
+    this.#warningReporter.report(this.warnings.list());
   }
 
   #configureMetrics(sinks: readonly MetricListener[]): void {

@@ -22,6 +22,7 @@ import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { StringMap } from "../types/json.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import type { MembersOptions } from "./members/members.ts";
 
 export interface Role {
@@ -95,6 +96,7 @@ export interface RoleOptions {
   readonly tokens: AgentTokensApi;
   readonly denials: DenialLog;
   readonly cacheBudget: CacheBudget;
+  readonly warnings: WarningSink;
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;

@@ -18,6 +18,7 @@ import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { CacheBudget } from "../limits/cache-budget.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { StringMap } from "../types/json.ts";
+import type { Warning, WarningSink } from "../warnings/warnings.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";
@@ -65,6 +66,8 @@ export interface AgentApi {
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi | undefined;
   readonly autopilot: AutopilotApi;
+  /** The current problems of this agent. Built-in features raise their own here. */
+  readonly warnings: WarningSink & { list(): readonly Warning[] };
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
    * falls too far behind gets a `reset`, the state, and `ready` (docs/guides/changes.md). Throws

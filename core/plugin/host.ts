@@ -12,6 +12,7 @@ import type { ListenAddress } from "../config/config.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../ports/mod.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { pluginFailed } from "../warnings/plugins.ts";
 import type { Hooks } from "./hooks.ts";
 import type { ExtensionPoint, InternalContext, InternalPlugin, Lifecycle } from "./plugin.ts";
 
@@ -71,6 +72,15 @@ export class PluginHost {
   statuses(): readonly PluginStatus[] {
     const builtIn = { source: "built-in", state: "running", isRequired: true, errorCount: 0, lastError: undefined } as const;
     return this.#ordered.map((plugin) => plugin.status?.() ?? { name: plugin.name, ...builtIn });
+  }
+
+  /** Raises a warning for each plugin that has failed. No plugin recovers from that state. */
+  raiseWarnings(): void {
+    for (const plugin of this.#ordered) {
+      const status = plugin.status?.();
+      if (status?.state !== "failed") continue;
+      this.#options.agent.warnings.raise(pluginFailed, `The plugin "${status.name}" ${status.lastError?.message}`, status.name);
+    }
   }
 
   /** Starts all plugins, after setting them up if that was not done yet. */

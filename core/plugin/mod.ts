@@ -83,6 +83,10 @@ export { isSecureUrl } from "../types/secure-url.ts";
 
 export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from "../types/errors.ts";
 
+// Warnings.
+
+export type { WarningSink, WarningType } from "../warnings/warnings.ts";
+
 // Bytes, text and JSON.
 
 export { parseDuration } from "../go/duration.ts";

@@ -19,6 +19,7 @@ import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
 import { agentPluginsRoute } from "./agent-plugins.ts";
+import { agentWarningsRoute } from "./agent-warnings.ts";
 import { memberFilter } from "./filters.ts";
 import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
 import { prometheusContentType, prometheusText } from "./prometheus.ts";
@@ -31,6 +32,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...memberFailureEvidenceRoutes(context),
     agentPluginsRoute(context),
+    agentWarningsRoute(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",

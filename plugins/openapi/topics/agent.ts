@@ -71,6 +71,17 @@ const plugin = object({
   LastError: orNull(object({ Message: string, Time: time })),
 });
 
+export const warning = object({
+  Code: [string, "A stable name, such as `servers-unreachable`. The troubleshooting guide has an entry for each."],
+  Severity: [stringEnum("critical", "warning"), "`critical` if something does not work now."],
+  Summary: [string, "What is wrong. The text is fixed for each code."],
+  Subject: [string, "The one thing of several that is affected, such as a plugin. Otherwise empty."],
+  Cause: [string, "The details, such as an address and an error message."],
+  Remedy: [string, "How to fix it."],
+  Since: time,
+  Consequences: [list(string), "The codes of the current problems that this one causes, and that are not listed."],
+});
+
 const toRead = "`agent:read` for the agent's node.";
 const toWrite = "`agent:write` for the agent's node.";
 const wan = queryParameter(
@@ -267,6 +278,11 @@ export const diagnosticsTopic: OperationGroup = {
       summary: "List plugins",
       acl: toRead,
       responses: { 200: jsonResponse(list(plugin), "The plugins of this agent. The built-in ones come last.") },
+    },
+    "GET /v1/agent/warnings": {
+      summary: "List the agent's warnings",
+      acl: toRead,
+      responses: { 200: jsonResponse(list(warning), "The current problems of this agent, the most important one first.") },
     },
     "GET /v1/agent/host": {
       summary: "Read facts about the machine",

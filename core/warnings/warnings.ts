@@ -1,0 +1,185 @@
+/**
+ * The list of an agent's current problems. A subsystem raises a warning when it notices a problem,
+ * and clears it when the problem ends. `consul doctor`, the web UI and the metric `agent.warnings`
+ * all read this list. The model is the package `health` of Tailscale.
+ *
+ *   raise ──► pending ── its delay passes ──► listed ── clear, or it expires ──► gone
+ *                                               └── left out while one of its root causes is listed
+ *
+ * The other files of this folder define the types of warnings, by subject. A built-in plugin defines
+ * its own in its warnings.ts. docs/guides/troubleshooting.md has an entry for each code.
+ */
+import type { Clock } from "../ports/clock.ts";
+import type { EpochMillis, Millis } from "../types/ids.ts";
+import { oneLine } from "../types/one-line.ts";
+
+/** "critical" means that something does not work now. "warning" is for all other problems. */
+export type Severity = "critical" | "warning";
+
+/** One kind of problem. Its texts are fixed, so they reveal no names, addresses or errors. */
+export interface WarningType {
+  /** Stable and in kebab-case, such as "servers-unreachable". Alerts and scripts match on it. */
+  readonly code: string;
+  readonly severity: Severity;
+  /** A sentence that says what is wrong. */
+  readonly summary: string;
+  /** One or more sentences that say how to fix it. */
+  readonly remedy: string;
+  /** How long the problem must last before it is listed. Default: {@link defaultWarningDelay}. */
+  readonly delay?: Millis;
+  /**
+   * For a problem that is known only from repeated events, such as packets that cannot be
+   * decrypted. The warning ends when it has not been raised for this long. It is listed only if it
+   * is raised again after its delay, so a single event never appears.
+   */
+  readonly expiresAfter?: Millis;
+  /**
+   * The problems that can cause this one. While one of them is listed, this one is not. They should
+   * have shorter delays, so that they appear first.
+   */
+  readonly causedBy?: readonly WarningType[];
+}
+
+/** A current problem, as the list shows it. */
+export interface Warning {
+  readonly code: string;
+  /** The severity of its type, or "critical" if one of its consequences is critical. */
+  readonly severity: Severity;
+  readonly summary: string;
+  readonly remedy: string;
+  /** The one thing of several that is affected, such as a server's name. Otherwise "". */
+  readonly subject: string;
+  /** The details, such as an address and an error message. */
+  readonly cause: string;
+  readonly since: EpochMillis;
+  /** The codes of the current problems that this one hides, directly or through others. */
+  readonly consequences: readonly string[];
+}
+
+/** What a subsystem needs to report its problems. Repeated calls are cheap. */
+export interface WarningSink {
+  /**
+   * Raises a warning, or updates its cause. `cause` must not contain a secret. Each `subject` is a
+   * separate warning of the type.
+   */
+  raise(type: WarningType, cause: string, subject?: string): void;
+  /** Clears the warning of one subject or, without a subject, all warnings of the type. */
+  clear(type: WarningType, subject?: string): void;
+}
+
+/** For code that runs without an agent, such as a command. */
+export const noWarnings: WarningSink = { raise() {}, clear() {} };
+
+/** Longer than an election, or than the restart of another agent. */
+export const defaultWarningDelay: Millis = 15_000;
+/** Further subjects of a type are ignored, because peers may choose them. */
+export const subjectsPerWarningMax = 16;
+const causeLengthMax = 1000;
+const subjectLengthMax = 200;
+
+interface RaisedWarning {
+  readonly type: WarningType;
+  readonly subject: string;
+  readonly since: EpochMillis;
+  readonly firstRaisedAt: Millis;
+  readonly lastRaisedAt: Millis;
+  readonly cause: string;
+}
+
+export class Warnings implements WarningSink {
+  readonly #clock: Pick<Clock, "monotonic" | "wall">;
+  /** By code, and then by subject. */
+  readonly #raised = new Map<string, Map<string, RaisedWarning>>();
+
+  constructor(clock: Pick<Clock, "monotonic" | "wall">) {
+    this.#clock = clock;
+  }
+
+  raise(type: WarningType, cause: string, subject = ""): void {
+    const now = this.#clock.monotonic();
+    const bySubject = this.#raised.get(type.code) ?? new Map<string, RaisedWarning>();
+    this.#raised.set(type.code, bySubject);
+    deleteExpired(bySubject, now);
+
+    const earlier = bySubject.get(subject);
+    if (earlier === undefined && bySubject.size >= subjectsPerWarningMax) return;
+    const since = earlier?.since ?? this.#clock.wall();
+    const firstRaisedAt = earlier?.firstRaisedAt ?? now;
+    bySubject.set(subject, { type, subject, cause, since, firstRaisedAt, lastRaisedAt: now });
+  }
+
+  clear(type: WarningType, subject?: string): void {
+    const bySubject = this.#raised.get(type.code);
+    if (bySubject === undefined) return;
+
+    if (subject === undefined) bySubject.clear();
+    else bySubject.delete(subject);
+    if (bySubject.size === 0) this.#raised.delete(type.code);
+  }
+
+  /**
+   * Returns the root causes among the problems that have lasted longer than their delay. Critical
+   * ones come first, then those with the most consequences, then the oldest.
+   */
+  list(): readonly Warning[] {
+    const lasting = this.#lasting();
+    const types = [...new Map(lasting.map(({ type }) => [type.code, type])).values()];
+    const rootCauses = lasting.filter(({ type }) => !types.some((other) => isCausedBy(type, other)));
+
+    const warnings = rootCauses.map((raised) => {
+      const consequences = types.filter((other) => isCausedBy(other, raised.type));
+      return toWarning(raised, consequences);
+    });
+    return warnings.sort(byImportance);
+  }
+
+  #lasting(): readonly RaisedWarning[] {
+    const now = this.#clock.monotonic();
+    const lasting: RaisedWarning[] = [];
+    for (const bySubject of this.#raised.values()) {
+      deleteExpired(bySubject, now);
+      for (const raised of bySubject.values()) if (hasLasted(raised, now)) lasting.push(raised);
+    }
+    return lasting;
+  }
+}
+
+/** Whether `warning` has this type, or hides a warning that has it. */
+export function isOrHides(warning: Warning, { code }: WarningType): boolean {
+  return warning.code === code || warning.consequences.includes(code);
+}
+
+function deleteExpired(bySubject: Map<string, RaisedWarning>, now: Millis): void {
+  for (const { type, subject, lastRaisedAt } of bySubject.values()) {
+    if (type.expiresAfter !== undefined && now - lastRaisedAt >= type.expiresAfter) bySubject.delete(subject);
+  }
+}
+
+function hasLasted({ type, firstRaisedAt, lastRaisedAt }: RaisedWarning, now: Millis): boolean {
+  const lastSeenAt = type.expiresAfter === undefined ? now : lastRaisedAt;
+  return lastSeenAt - firstRaisedAt >= (type.delay ?? defaultWarningDelay);
+}
+
+/** Types refer to each other as constants, so they cannot form a cycle. */
+function isCausedBy(type: WarningType, candidate: WarningType): boolean {
+  return (type.causedBy ?? []).some((cause) => cause.code === candidate.code || isCausedBy(cause, candidate));
+}
+
+function toWarning({ type, subject, cause, since }: RaisedWarning, consequences: readonly WarningType[]): Warning {
+  const isCritical = [type, ...consequences].some(({ severity }) => severity === "critical");
+  return {
+    code: type.code,
+    severity: isCritical ? "critical" : "warning",
+    summary: type.summary,
+    remedy: type.remedy,
+    subject: oneLine(subject, subjectLengthMax),
+    cause: oneLine(cause, causeLengthMax),
+    since,
+    consequences: consequences.map(({ code }) => code),
+  };
+}
+
+function byImportance(a: Warning, b: Warning): number {
+  if (a.severity !== b.severity) return a.severity === "critical" ? -1 : 1;
+  return b.consequences.length - a.consequences.length || a.since - b.since;
+}
