@@ -55,8 +55,8 @@ interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
-  /** Resolves with true if overload kept the last lookup from an answer. */
-  wasOverloaded?: Promise<boolean>;
+  /** True if overload kept the last lookup from an answer. */
+  wasOverloaded?: boolean;
 }
 
 export class RemoteResolver implements Resolver {
@@ -185,9 +185,11 @@ export class RemoteResolver implements Resolver {
    */
   async #extend(entry: Entry, cause: AgentError): Promise<boolean> {
     const isOverloaded = this.#availabilityAfter(cause).then((availability) => availability === "up");
-    if ((await entry.wasOverloaded) && (await isOverloaded)) return false;
+    if (entry.wasOverloaded && (await isOverloaded)) return false;
 
-    entry.wasOverloaded = isOverloaded;
+    void isOverloaded.then((value) => {
+      entry.wasOverloaded = value;
+    });
     entry.freshUntil = this.#options.clock.monotonic() + entry.ttl;
     return true;
   }
