@@ -212,6 +212,15 @@ describe("a leader that only pauses", () => {
       await follower.agent.cluster[operation]?.(other.agent.nodeId);
     });
 
+  simulated("a request for the cluster's health waits for a successor instead of asking a silent leader", async (cluster) => {
+    const { world, leader, follower, other } = cluster;
+    leader.host.crash("power");
+    world.network.faults.cut = (from) => from === other.host.address;
+    await sleep(world, 1500);
+    void sleep(world, 500).then(() => Object.assign(world.network.faults, { cut: () => false }));
+    await follower.agent.autopilot.health({});
+  });
+
   simulated("five quiet minutes after a pause, a silent leader is replaced quickly again", async (cluster) => {
     const { world, datacenter } = cluster;
     await pauseFor(world, cluster.leader, 1500);

@@ -19,7 +19,7 @@ import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { isLeaderInDoubt, type PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
 
@@ -28,7 +28,7 @@ export interface AutopilotOperationsOptions {
   readonly catalog: Pick<Catalog, "autopilot">;
   readonly store: Pick<ServerStore, "fresh" | "write">;
   readonly health: Pick<ClusterHealthMonitor, "current" | "withoutLeader">;
-  readonly raft: Pick<RaftNode, "isLeader" | "leader" | "writeFailure">;
+  readonly raft: Pick<RaftNode, "isLeader" | "leader" | "lastContact" | "writeFailure">;
   readonly calls: Pick<PeerCalls, "atLeader">;
   readonly datacenters: Pick<DatacenterRouter, "store">;
 }
@@ -65,7 +65,7 @@ export class AutopilotOperations implements AutopilotApi {
     if (raft.isLeader()) return health.current;
     if (raft.writeFailure !== undefined && raft.leader() === undefined) return health.withoutLeader();
     // Waits for a leader, like every other request. A server that is behind can ask it, too.
-    if (raft.leader() === undefined) await store.fresh("default");
+    if (isLeaderInDoubt(raft)) await store.fresh("default");
     return raft.isLeader() ? health.current : calls.atLeader(clusterHealthCall, options.token);
   }
 

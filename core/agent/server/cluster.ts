@@ -12,12 +12,9 @@ import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { NodeIdentityGuard } from "../leader/identities.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
-import type { PeerCalls } from "./peer-calls.ts";
+import { isLeaderInDoubt, type PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 import type { ServerStore } from "./store.ts";
-
-/** In milliseconds. A leader that has been silent for longer may be about to be replaced. */
-const leaderSilenceMax = 1000;
 
 export interface ClusterOptions {
   readonly nodeId: NodeId;
@@ -34,7 +31,7 @@ export interface ClusterOptions {
 export function createServerClusterApi(options: ClusterOptions): InternalClusterApi {
   const { nodeId, members, raft, datacenters, store, autopilot, calls } = options;
   const awaitLeader = async (): Promise<void> => {
-    if (raft.leader() === undefined || raft.lastContact() > leaderSilenceMax) await store.fresh("default");
+    if (isLeaderInDoubt(raft)) await store.fresh("default");
   };
   return {
     ...gossipApi(members),

@@ -16,6 +16,8 @@ import type { DiskBudget } from "./disk-budget.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 const leaderTimeout: Millis = 5000;
+/** A leader that was last heard longer ago may be about to be replaced. */
+const leaderContactAgeMax: Millis = 1000;
 
 export interface PeerCallsOptions {
   /** Undefined if this server is alone. */
@@ -66,6 +68,14 @@ export class PeerCalls {
       await client.call(address, call.method, argsOf(call, { datacenter: config.datacenter, token }), { timeout }),
     );
   }
+}
+
+/**
+ * True if a call to the leader should wait for one first. A follower keeps naming a silent leader
+ * during an early pre-vote, and a call to that one would hang until its timeout.
+ */
+export function isLeaderInDoubt(raft: Pick<RaftNode, "leader" | "lastContact">): boolean {
+  return raft.leader() === undefined || raft.lastContact() > leaderContactAgeMax;
 }
 
 export function raftStatsOf({ raft, disk: budget }: Pick<PeerCallsOptions, "raft" | "disk">): RaftStats {
