@@ -53,6 +53,8 @@ export class AgentStore implements StoreApi {
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
+  /** For the two calls of a renewal. A surge of other requests must not make sessions expire. */
+  readonly #renewalLimit: RateLimit;
   readonly #requestLimiter: RequestAdmission | undefined;
   readonly #refusals: RefusalLog;
   readonly #calls: Counter;
@@ -70,6 +72,7 @@ export class AgentStore implements StoreApi {
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
     this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
+    this.#renewalLimit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
   }
 
   now(): number {
@@ -80,7 +83,7 @@ export class AgentStore implements StoreApi {
     query: QueryOf<Kind>,
     options: ReadOptions,
   ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }> {
-    this.#take();
+    this.#take(query.kind === "session" ? this.#renewalLimit : this.#limit);
     this.#requestLimiter?.admitQuery(query.kind);
     return this.#store.read(query, this.#withToken(options));
   }
@@ -129,7 +132,7 @@ export class AgentStore implements StoreApi {
   }
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
-    this.#take();
+    this.#take(this.#renewalLimit);
     this.#requestLimiter?.admitMethod("Session.Renew");
     return this.#store.renewSession(id, this.#withToken(options));
   }
@@ -159,10 +162,10 @@ export class AgentStore implements StoreApi {
     return token === given ? options : { ...options, cancel: options.cancel, token };
   }
 
-  #take(): void {
+  #take(limit = this.#limit): void {
     const { rpcRate, rpcMaxBurst } = this.#limits();
     this.#calls.add(1);
-    if (this.#limit.take(this.#clock.monotonic(), rpcRate, rpcMaxBurst)) return;
+    if (limit.take(this.#clock.monotonic(), rpcRate, rpcMaxBurst)) return;
     this.#exceeded.add(1);
     this.#refusals.log("Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst", {
       rate: rpcRate,

@@ -63,13 +63,21 @@ describe("AgentStore rate limiting", () => {
     assert.match(logged.join(), /Raise limits\.rpc_rate/);
   });
 
+  it("AgentStore counts session renewals against rpc_rate separately, so a surge cannot end sessions", async () => {
+    const { limited } = setUp(1, 2);
+    for (let count = 0; count < 2; count++) await limited.write({ kind: "barrier" });
+    await assert.rejects(limited.write({ kind: "barrier" }), rejection);
+    await limited.read({ kind: "session", id: "id" }, { consistency: "default" });
+    await limited.renewSession("id");
+    await assert.rejects(limited.renewSession("id"), rejection);
+  });
+
   it("AgentStore counts each request once against rpc_rate and rejects those beyond rpc_max_burst", async () => {
     const { requests, clock, limited } = setUp(1, 2);
     assert.equal(limited.sharedNow("key", "default"), undefined);
     await limited.read(query, { consistency: "default" });
     await limited.write({ kind: "barrier" });
     await assert.rejects(limited.write({ kind: "barrier" }), rejection);
-    await assert.rejects(limited.renewSession("id"), rejection);
     await assert.rejects(limited.read(query, { consistency: "stale" }), rejection);
     await clock.advance(1000);
     await limited.readShared({ key: "k", query, options: { consistency: "default" }, render: () => ({}) });
