@@ -40,8 +40,8 @@ export class HttpsHandshakes {
     this.#refusals = refusals;
     this.#slots = new UnauthenticatedSlots(unauthenticatedSlotsOf(descriptorsMax));
     this.#time = {
-      verified: new TimeBudget(clock, unauthenticatedCpuShare),
-      public: new TimeBudget(clock, publicListenerCpuShare),
+      verified: new TimeBudget(clock, unauthenticatedCpuShare, refusals),
+      public: new TimeBudget(clock, publicListenerCpuShare, refusals),
     };
   }
 

@@ -242,6 +242,7 @@ export { goQuote } from "../go/text.ts";
 export { FairQueue } from "../limits/fair-queue.ts";
 export { FairSemaphore } from "../limits/fair-semaphore.ts";
 export { LruCache } from "../limits/lru-cache.ts";
+export { RefusalLog } from "../limits/refusal-log.ts";
 export { filterBudget } from "../limits/step-budget.ts";
 export { type SharedTurns, Turns } from "../limits/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";

@@ -17,12 +17,14 @@ export class RefusalLog {
 
   /**
    * Logs a warning, unless the same message was logged within the last minute. The message names
-   * the setting that lifts the limit. Anything that a peer can vary belongs in `fields`.
+   * the setting that lifts the limit. Anything that a peer can vary belongs in `fields`. Returns
+   * false if it has left the line out.
    */
-  log(message: string, fields: Readonly<Record<string, unknown>>): void {
+  log(message: string, fields: Readonly<Record<string, unknown>>): boolean {
     const now = this.#clock.monotonic();
-    if (now < (this.#loggedAt.get(message) ?? Number.NEGATIVE_INFINITY) + logInterval) return;
+    if (now < (this.#loggedAt.get(message) ?? Number.NEGATIVE_INFINITY) + logInterval) return false;
     this.#loggedAt.set(message, now);
     this.#logger.log("warn", message, fields);
+    return true;
   }
 }

@@ -15,6 +15,7 @@ import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { descriptorsAssumed } from "./descriptors.ts";
 import { FairQueue } from "./fair-queue.ts";
+import type { RefusalLog } from "./refusal-log.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const unauthenticatedCpuShare = 0.2;
@@ -28,6 +29,8 @@ const savedFor: Millis = 2000;
 /** Callers give up on a handshake after five seconds. */
 const waitMax: Millis = 4000;
 const waitingMax = 8192;
+const refusalMessage =
+  "Refusing handshakes, logins or certificate requests, because callers without a credential have used up their share of the CPU time. No setting raises this limit";
 /** Beyond this, the sources whose last proof is oldest are forgotten. */
 const provenMax = 16_384;
 /** The unauthenticated callers of one listener get at most this share of the file descriptors. */
@@ -110,6 +113,7 @@ export interface TimeBudgetCharge {
 export class TimeBudget {
   readonly #clock: Clock;
   readonly #share: number;
+  readonly #refusals: Pick<RefusalLog, "log">;
   readonly #proven = new Set<string>();
   readonly #slots = new UnauthenticatedSlots(waitingMax);
   readonly #waiting = new FairQueue<() => void>();
@@ -117,8 +121,9 @@ export class TimeBudget {
   #at: Millis;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock, share: number) {
+  constructor(clock: Clock, share: number, refusals: Pick<RefusalLog, "log">) {
     this.#clock = clock;
+    this.#refusals = refusals;
     this.#share = share;
     this.#balance = share * savedFor;
     this.#at = clock.monotonic();
@@ -193,6 +198,7 @@ export class TimeBudget {
       };
       const refuse = (): void => {
         end();
+        this.#refusals.log(refusalMessage, { client: source });
         // Consul's clients recognise this text, and back off.
         reject(new AgentError("rate-limited", { message: "Rate limit reached, try again later" }));
       };

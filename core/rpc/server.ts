@@ -33,7 +33,7 @@ import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
-import { AgentError, messageOf, rejected } from "../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
@@ -141,7 +141,7 @@ class Server implements RpcServer {
     // The listener limits the total by the memory and the file descriptors.
     this.#semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(limits.descriptorsMax));
-    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare);
+    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare, this.#refusals);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
@@ -178,7 +178,9 @@ class Server implements RpcServer {
     try {
       await this.#dispatch(stream, leave);
     } catch (error) {
-      if (!this.#stopped && !isClosed(error)) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
+      // A limiter logs its own refusals, once a minute.
+      const isExpected = isClosed(error) || hasErrorCode(error, "rate-limited");
+      if (!this.#stopped && !isExpected) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
     } finally {
       leave();
@@ -423,7 +425,7 @@ class Server implements RpcServer {
   #malformedResponse(request: RpcRequest, decodeError: Malformed, stream: ByteStream): readonly Bytes[] {
     this.#requestErrors.add(1);
     const message = `rpc: ${decodeError.message}`;
-    if (decodeError.message === budgetExceededMessage) this.#refusals.log(message, { conn: from(stream) });
+    if (decodeError.message === budgetExceededMessage) this.#refusals.log(`${message}. ${budgetRemedy}`, { conn: from(stream) });
     else if (!isClosed(decodeError)) this.#options.logger.log("error", message, { conn: from(stream) });
     return encodeResponse(request, message, {});
   }
@@ -439,6 +441,7 @@ class Server implements RpcServer {
 }
 
 const tooManyConnections = "rpc: too many connections from one address. Raise limits.rpc_max_conns_per_client";
+const budgetRemedy = "Raise the memory limit. No setting allows more than 32 KiB for a request without a certificate";
 const connectionClosed = new AgentError("connection-closed", { message: "use of closed network connection" });
 
 const rejectReasons: ReadonlyMap<number, string> = new Map([

@@ -55,7 +55,7 @@ export class TcpConnections {
     this.#turns = new SharedTurns(service.clock);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(service.descriptorsMax));
     this.#refusals = new RefusalLog(service.clock, service.logger);
-    this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare);
+    this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare, this.#refusals);
   }
 
   accept(stream: ByteStream, secure?: Secure): void {

@@ -78,6 +78,12 @@ describe("configured limits", () => {
       await agent.said(/too large\. Raise limits\.txn_max_req_len/);
     }));
 
+  it("a value in a transaction that is too large is logged with the setting that allows it", () =>
+    withAgent("limits { kv_max_value_size = 10 }", async (agent) => {
+      await agent.request("PUT", "/v1/txn", JSON.stringify([{ KV: { Verb: "set", Key: "key", Value: btoa("x".repeat(11)) } }]));
+      await agent.said(/too large\. Raise limits\.kv_max_value_size/);
+    }));
+
   it("a server whose memory is full names the setting that gives it more", () =>
     withAgent("", (agent) => agent.said(/memory is over 85 % full.*CONSUL_MEMORY_MIB/).then(() => {}), 40));
 });

@@ -179,7 +179,8 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
-  const queryCache = createQueryCache({ watchMemory, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const refusals = new RefusalLog(clock, logger);
+  const queryCache = createQueryCache({ watchMemory, refusals, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
   const holdTimeout = () => currentConfig().rpcHoldTimeout;
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
@@ -205,7 +206,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     sessions,
     requests,
     requestLimiter,
-    refusals: new RefusalLog(clock, logger),
+    refusals,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>

@@ -17,6 +17,7 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { type BlockingOptions, type CachedResult, type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type Query, type QueryKind, type QueryOf, type QueryResults, type Topic } from "../../catalog/model/queries.ts";
@@ -58,6 +59,7 @@ export interface QueryCacheOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
   readonly clock: Clock;
   readonly random: Random;
+  readonly refusals?: Pick<RefusalLog, "log">;
   readonly watchMemory?: WatchMemory;
   readonly limits: {
     readonly defaultWait: Millis;

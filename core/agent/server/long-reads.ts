@@ -17,6 +17,7 @@ import { type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/stor
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { inTurns, Turns } from "../../limits/turns.ts";
 import { turnMax } from "../../limits/work-limits.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
@@ -31,6 +32,7 @@ import type { Steps } from "../../types/steps.ts";
  * wakes the watchers of all tokens at once, so they have a much higher bound.
  */
 const jobsMax = { reads: 1024, watches: 200_000 } as const;
+export const largeReadsRefusal = "Refusing reads of large results, because too many wait. No setting raises this limit";
 /** The delay after an answer for watchers is this many times the duration of its job. */
 const pauseShare = 1;
 /** How many requests are answered in one go. */
@@ -39,6 +41,7 @@ const responsesPerBatchMax = 128;
 export interface LargeReadQueueOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "watches">;
   readonly clock: Clock;
+  readonly refusals?: Pick<RefusalLog, "log">;
   readonly meta: (index: LogIndex) => ReadMeta;
   /** Called with each answer before the readers get it. */
   readonly onMade: (request: SharedRead<QueryKind, object>, made: RenderedResult) => void;
@@ -100,10 +103,12 @@ export class LargeReadQueue {
       let job = this.#jobs.get(request.key);
       if (job === undefined || job.follower?.changed === true) {
         const kind = latest === Number.NEGATIVE_INFINITY ? "reads" : "watches";
-        if (this.#counts[kind] >= jobsMax[kind])
+        if (this.#counts[kind] >= jobsMax[kind]) {
+          this.#options.refusals?.log(largeReadsRefusal, { limit: jobsMax[kind] });
           throw new AgentError("rate-limited", {
             message: `Too many large queries: ${jobsMax[kind]} are already in progress`,
           });
+        }
         this.#counts[kind]++;
         job = { request, kind, waiters: [], latest: Number.POSITIVE_INFINITY, follower: undefined };
         this.#jobs.set(request.key, job);

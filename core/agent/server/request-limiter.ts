@@ -14,6 +14,7 @@ import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { readMethods } from "../../endpoints/methods.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
+import { RefusalLog } from "../../limits/refusal-log.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
@@ -23,8 +24,6 @@ type OperationType = "read" | "write";
 
 /** As in Consul, a burst may use up the requests of this many seconds. */
 const burstSeconds = 10;
-/** The shortest time between two log lines about the same limit. */
-const logInterval: Millis = 10_000;
 /** The source of a request that did not come through the server port. */
 const localSource = "local";
 
@@ -89,10 +88,11 @@ export interface RequestLimiterOptions {
 export class RequestLimiter {
   readonly #options: RequestLimiterOptions;
   readonly #buckets: Partial<Record<string, { readonly rate: number; readonly limit: RateLimit }>> = {};
-  readonly #nextLogAt: Record<OperationType, Millis> = { read: Number.NEGATIVE_INFINITY, write: Number.NEGATIVE_INFINITY };
+  readonly #refusals: RefusalLog;
 
   constructor(options: RequestLimiterOptions) {
     this.#options = options;
+    this.#refusals = new RefusalLog(options.clock, options.logger);
   }
 
   get isEnabled(): boolean {
@@ -120,7 +120,7 @@ export class RequestLimiter {
   }
 
   #admit(type: OperationType, method: string, source: string): void {
-    const { clock, logger, metrics, limits, isLeader } = this.#options;
+    const { clock, metrics, limits, isLeader } = this.#options;
     const { mode, readRate, writeRate } = limits();
     const rate = type === "read" ? readRate : writeRate;
     const now = clock.monotonic();
@@ -129,17 +129,9 @@ export class RequestLimiter {
     const limitType = `global/${type}`;
     const isEnforced = mode === "enforcing";
     metrics.counter("rpc.rate_limit.exceeded", { limit_type: limitType, op: method, mode }).add(1);
-    if (now < this.#nextLogAt[type]) metrics.counter("rpc.rate_limit.log_dropped").add(1);
-    else {
-      this.#nextLogAt[type] = now + logInterval;
-      logger.log("warn", `RPC exceeded allowed rate limit. To allow more, raise limits.request_limits.${type}_rate`, {
-        rpc: method,
-        source_addr: source,
-        limit_type: limitType,
-        limit_enforced: isEnforced,
-        rate,
-      });
-    }
+    const line = `RPC exceeded allowed rate limit. To allow more, raise limits.request_limits.${type}_rate`;
+    const fields = { rpc: method, source_addr: source, limit_type: limitType, limit_enforced: isEnforced, rate };
+    if (!this.#refusals.log(line, fields)) metrics.counter("rpc.rate_limit.log_dropped").add(1);
     if (!isEnforced) return;
 
     const message = type === "write" && isLeader() ? retryLaterMessage : retryElsewhereMessage;

@@ -15,7 +15,7 @@ import { type Cancel, cancelledError, unlessCancelled } from "../../types/cancel
 import { AgentError, assert } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { Steps } from "../../types/steps.ts";
-import type { LargeReadQueueOptions } from "./long-reads.ts";
+import { type LargeReadQueueOptions, largeReadsRefusal } from "./long-reads.ts";
 
 /** Each holds a frozen state, and a catalog query also a reference to each of its rows. */
 const streamsMax = 16;
@@ -24,7 +24,7 @@ const waitingMax = 4096;
 /** Long enough for a stalled reader to lose its slot. */
 const waitMax = 2 * transferStallMax;
 
-type Options = Pick<LargeReadQueueOptions, "catalog" | "clock" | "meta"> & { readonly watchMemory?: WatchMemory };
+type Options = Pick<LargeReadQueueOptions, "catalog" | "clock" | "meta" | "refusals"> & { readonly watchMemory?: WatchMemory };
 type Request = SharedRead<QueryKind, object>;
 
 export class ResultStreams {
@@ -73,7 +73,10 @@ export class ResultStreams {
   async #takeSlot(cancel: Cancel | undefined): Promise<void> {
     if (this.#count < streamsMax) return void this.#count++;
     const message = `Too many large responses are being sent: ${streamsMax}, and ${this.#waiting.size} wait`;
-    if (this.#waiting.size >= waitingMax) throw new AgentError("rate-limited", { message });
+    if (this.#waiting.size >= waitingMax) {
+      this.#options.refusals?.log(largeReadsRefusal, { limit: waitingMax });
+      throw new AgentError("rate-limited", { message });
+    }
     let wake = (): void => {};
     const woken = new Promise<void>((resolve) => {
       wake = resolve;

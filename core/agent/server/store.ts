@@ -405,7 +405,7 @@ export class ServerStore implements StoreApi {
 
 interface SharingOptions
   extends Pick<ServerStoreOptions, "catalog" | "clock" | "metrics">,
-    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta" | "watchMemory"> {
+    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta" | "refusals" | "watchMemory"> {
   readonly config: AgentConfig;
 }
 

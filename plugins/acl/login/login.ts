@@ -12,12 +12,13 @@
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
 import {
+  RefusalLog,
   TimeBudget,
   type TimeBudgetCharge,
   type UnindexedAclRecord,
   unauthenticatedCpuShare,
 } from "../../../core/agent/internal.ts";
-import { AgentError, inTurns, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
+import { AgentError, inTurns, type JsonObject, type Millis, type Runtime } from "../../../core/plugin/mod.ts";
 import { applyBindingRules, type BindingRule, type BindingRuleWithId, type Bindings, checkRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";
 import { kubernetesValidator } from "./kubernetes.ts";
@@ -49,9 +50,9 @@ export class Authenticator {
   /** By the immutable Config, so that fetched keys last until their method changes. */
   readonly #opened = new WeakMap<JsonObject, Opened>();
 
-  constructor(ports: LoginRuntime) {
+  constructor(ports: LoginRuntime & Pick<Runtime, "logger">) {
     this.#ports = ports;
-    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedCpuShare);
+    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedCpuShare, new RefusalLog(ports.clock, ports.logger));
   }
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */

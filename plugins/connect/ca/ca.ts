@@ -25,6 +25,7 @@ import {
   permissionDeniedError,
   publicCaRoots,
   type ReadOptions,
+  RefusalLog,
   requireWritable,
   TimeBudget,
   type TimeBudgetCharge,
@@ -58,8 +59,10 @@ export class Ca implements ServerCaApi {
 
   constructor(options: CaOptions) {
     this.#options = options;
-    this.#limit = new SigningLimit(options.runtime.clock);
-    this.#unauthenticatedTime = new TimeBudget(options.runtime.clock, unauthenticatedCpuShare);
+    const { clock } = options.runtime;
+    const refusals = new RefusalLog(clock, options.logger);
+    this.#limit = new SigningLimit(clock, refusals);
+    this.#unauthenticatedTime = new TimeBudget(clock, unauthenticatedCpuShare, refusals);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<IssuedCert> {

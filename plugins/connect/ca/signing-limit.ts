@@ -2,7 +2,7 @@
  * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
  * take turns, because a request counts before its permissions are known.
  */
-import { FairQueue, FairSemaphore, type ParsedCaSettings } from "../../../core/agent/internal.ts";
+import { FairQueue, FairSemaphore, type ParsedCaSettings, type RefusalLog } from "../../../core/agent/internal.ts";
 import { AgentError, type Clock, type Millis, RateLimit } from "../../../core/plugin/mod.ts";
 
 /** An ordinary request takes about a millisecond, and so many may share a turn. */
@@ -13,6 +13,7 @@ const perSecondCeiling = 200;
 const waitMax: Millis = 500;
 const glance: Millis = 20;
 const waitingMax = 256;
+const refusalMessage = `Refusing certificate requests. Raise the CA's CSRMaxPerSecond, up to ${perSecondCeiling}, or its CSRMaxConcurrent`;
 
 type Limits = Pick<ParsedCaSettings, "perSecondMax" | "concurrentMax">;
 
@@ -31,20 +32,25 @@ export function signingRateLimitError(): AgentError {
 export class SigningLimit {
   readonly #clock: Clock;
   readonly #rate: RateLimit;
+  readonly #refusals: Pick<RefusalLog, "log">;
   readonly #semaphore = new FairSemaphore(waitingMax);
   /** A timer runs while it is not empty. */
   readonly #waiting = new FairQueue<Waiter>();
   #running = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, refusals: Pick<RefusalLog, "log">) {
     this.#clock = clock;
+    this.#refusals = refusals;
     this.#rate = new RateLimit(burstMax, clock.monotonic());
   }
 
   /** Rejects with `rate-limited` if `work` cannot begin within half a second. */
   async run<Result>(sender: string, limits: Limits, work: () => Promise<Result>): Promise<Result> {
     const hasBegun = (this.#waiting.size === 0 && this.#begin(limits)) || (await this.#wait(sender, limits));
-    if (!hasBegun) throw signingRateLimitError();
+    if (!hasBegun) {
+      this.#refusals.log(refusalMessage, { client: sender, per_second: limits.perSecondMax, concurrent: limits.concurrentMax });
+      throw signingRateLimitError();
+    }
     try {
       return await work();
     } finally {

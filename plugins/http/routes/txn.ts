@@ -167,7 +167,19 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
   const given = await decodeOps(context, request, bytesMax);
   if (given.length > txnOpsMax)
     throw new HttpError(413, `Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
-  return given.flatMap((op) => txnOp(op, limits.kvMaxValueSize, context.agent.config.datacenter));
+  return given.flatMap((op) => {
+    requireValueFits(context, request, asStruct(op["KV"]));
+    return txnOp(op, context.agent.config.datacenter);
+  });
+}
+
+function requireValueFits(context: ApiContext, request: HttpRequest, kv: DecodedFields | undefined): void {
+  const bytesMax = context.agent.config.limits.kvMaxValueSize;
+  const value = kv?.["Value"];
+  if (!(value instanceof Uint8Array) || value.length <= bytesMax) return;
+
+  logTooLarge(context, request, "limits.kv_max_value_size");
+  throw new HttpError(413, `Value for key ${jsonString(asString(kv?.["Key"]))} is too large (${value.length} > ${bytesMax} bytes)`);
 }
 
 async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
@@ -188,9 +200,9 @@ async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: nu
  * If an object has several operations, Consul takes the first of KV, Node, Service and Check. If it
  * has none, Consul ignores the object.
  */
-function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): TxnOp[] {
+function txnOp(op: DecodedFields, datacenter: string): TxnOp[] {
   const kv = asStruct(op["KV"]);
-  if (kv !== undefined) return [kvTxnOp(kv, valueBytesMax)];
+  if (kv !== undefined) return [kvTxnOp(kv)];
   const node = asStruct(op["Node"]);
   if (node !== undefined) return [nodeTxnOp(node, datacenter)];
   const service = asStruct(op["Service"]);
@@ -199,11 +211,9 @@ function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): Tx
   return check === undefined ? [] : [checkTxnOp(check)];
 }
 
-function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
+function kvTxnOp(given: DecodedFields): TxnOp {
   const value = given["Value"] instanceof Uint8Array ? given["Value"] : emptyBytes;
   const key = asString(given["Key"]);
-  if (value.length > valueBytesMax)
-    throw new HttpError(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
   return {
     on: "kv",
     verb: asString(given["Verb"]) as TxnKvVerb,

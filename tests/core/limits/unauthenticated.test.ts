@@ -31,7 +31,8 @@ describe("the slots of unauthenticated callers", () => {
 describe("the time budget of unauthenticated callers", () => {
   function budget() {
     const clock = new VirtualClock();
-    const time = new TimeBudget(clock, 0.1);
+    const logged: string[] = [];
+    const time = new TimeBudget(clock, 0.1, { log: (message) => logged.push(message) > 0 });
     const served: string[] = [];
     const call = (source: string, cost: number, isMember = false): Promise<unknown> =>
       time
@@ -41,7 +42,7 @@ describe("the time budget of unauthenticated callers", () => {
           if (isMember) charge.refund();
         })
         .catch((error: Error) => error.message);
-    return { clock, served, call };
+    return { clock, served, logged, call };
   }
 
   for (const cost of [5, 100])
@@ -57,12 +58,13 @@ describe("the time budget of unauthenticated callers", () => {
     });
 
   it("TimeBudget serves sources round-robin and rejects requests that waited too long", async () => {
-    const { clock, served, call } = budget();
+    const { clock, served, logged, call } = budget();
     const flood = Array.from({ length: 50 }, () => call("x", 100));
     void call("new", 1);
     await clock.advance(5000);
     assert.ok(served.slice(0, 5).includes("new"), served.join());
     assert.equal(await flood.at(-1), "Rate limit reached, try again later");
+    assert.match(logged[0] ?? "", /share of the CPU time\. No setting raises this limit/);
   });
 
   it("TimeBudget lets an authenticated source skip the queue until it fails to authenticate", async () => {
@@ -99,7 +101,7 @@ describe("metered TLS handshakes", () => {
 
   it("meteredHandshake reads at most 16 KiB during a TLS handshake and loses no later bytes", async () => {
     const clock = new VirtualClock();
-    const peer = flood(new TimeBudget(clock, 0.2), "a");
+    const peer = flood(new TimeBudget(clock, 0.2, { log: () => true }), "a");
     await clock.advance(1000);
     assert.equal(peer.bytes, 16 * 1024);
     peer.end();
@@ -109,7 +111,7 @@ describe("metered TLS handshakes", () => {
 
   it("meteredHandshake throttles concurrent TLS handshakes by one shared time budget", async () => {
     const clock = new VirtualClock();
-    const time = new TimeBudget(clock, 0.2);
+    const time = new TimeBudget(clock, 0.2, { log: () => true });
     const peers = Array.from({ length: 100 }, (_, at) => flood(time, `x${at}`));
     await clock.advance(1000);
     const bytes = peers.reduce((sum, peer) => sum + peer.bytes, 0);

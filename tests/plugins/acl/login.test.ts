@@ -1,4 +1,5 @@
 /** tests/interop/acl-login.test.ts compares claims, settings and errors with the real Consul. */
+import { recordingLogger } from "../../core/endpoints/rpc-pair.ts";
 import { SignJWT, UnsecuredJWT } from "jose";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
@@ -40,7 +41,7 @@ function methodOf(type: string, config: JsonObject, pages: Record<string, unknow
       body: utf8(JSON.stringify(page ?? "private")),
     };
   };
-  const logins = new Authenticator({ clock, httpClient: { request } });
+  const logins = new Authenticator({ clock, httpClient: { request }, logger: recordingLogger([]) });
   const method = { id: "m", type, config };
   const bind = async (bearer: string | Promise<string>, rules = [ruleOf()]) => logins.bind(method, rules, await bearer, "dc1");
   const services = async (...given: Parameters<typeof bind>) =>

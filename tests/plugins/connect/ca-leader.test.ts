@@ -161,7 +161,7 @@ describe("CaLeaderRoutine", () => {
 describe("SigningLimit", () => {
   it("the CSR rate limit serves other callers while one floods it, and leaves no timer", async () => {
     const clock = new VirtualClock();
-    const limit = new SigningLimit(clock);
+    const limit = new SigningLimit(clock, { log: () => true });
     const send = (sender: string) =>
       limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
     for (let count = 0; count < 1000; count++) void send("flood");
@@ -176,10 +176,12 @@ describe("SigningLimit", () => {
   ] as const)
     it(`the CSR rate and concurrency limits admit ${expected} of 20 simultaneous requests`, async () => {
       const clock = new VirtualClock();
-      const limit = new SigningLimit(clock);
+      const logged: string[] = [];
+      const limit = new SigningLimit(clock, { log: (message) => logged.push(message) > 0 });
       const work = () => new Promise<void>((resolve) => clock.after(1000, resolve));
       const outcomes = Promise.allSettled(Array.from({ length: 20 }, () => limit.run("a", limits, work)));
       await clock.advance(2000);
       assert.equal((await outcomes).filter(({ status }) => status === "fulfilled").length, expected);
+      assert.match(logged[0] ?? "", /Raise the CA's CSRMaxPerSecond.*CSRMaxConcurrent/);
     });
 });

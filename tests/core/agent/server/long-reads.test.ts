@@ -253,7 +253,9 @@ describe("LargeReadQueue", () => {
     const catalog = new Catalog();
     catalog.apply(1, registration("n"));
     const clock = new VirtualClock();
+    const logged: string[] = [];
     const queue = new LargeReadQueue({
+      refusals: { log: (message) => logged.push(message) > 0 },
       catalog,
       clock,
       meta: (index) => ({ index, knownLeader: true, lastContact: 0 }),
@@ -263,7 +265,7 @@ describe("LargeReadQueue", () => {
       const request = { key: node, query: { kind: "nodeServices", node }, options: { consistency: "default" } } as const;
       return queue.make({ ...request, render: () => ({ node }) }, undefined, Number.NEGATIVE_INFINITY);
     };
-    return { clock, read };
+    return { clock, logged, read };
   }
 
   it("LargeReadQueue reports a node as found after its result has become small", async () => {
@@ -283,9 +285,10 @@ describe("LargeReadQueue", () => {
   });
 
   it("LargeReadQueue rejects a further read only while 1,024 distinct reads are queued", async () => {
-    const { read } = open();
+    const { logged, read } = open();
     const queued = Array.from({ length: 1024 }, (_, at) => read(`n${at}`));
     await assert.rejects(read("n"), { code: "rate-limited" });
+    assert.match(logged.join(), /^Refusing reads of large results/);
     await Promise.all(queued);
     await read("n");
   });

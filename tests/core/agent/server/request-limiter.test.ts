@@ -120,13 +120,13 @@ describe("RequestLimiter", () => {
     ]);
   });
 
-  it("RequestLimiter logs each limit once in ten seconds, and counts the lines that it leaves out", async () => {
+  it("RequestLimiter logs each limit once a minute, and counts the lines that it leaves out", async () => {
     const { clock, logged, counted, accepted } = setUp({ readRate: 0, writeRate: 0 });
     accepted("KVS.Get");
     accepted("KVS.Apply");
     assert.equal(logged.length, 2);
     assert.equal(counted.filter((name) => name === "rpc.rate_limit.log_dropped").length, 198);
-    await clock.advance(10_000);
+    await clock.advance(60_000);
     accepted("KVS.Get");
     assert.equal(logged.length, 3);
   });
