@@ -11,7 +11,8 @@
  * has passed.
  *
  * The request of each waiter is charged to its connection, so limits/connection-budget.ts bounds
- * their number. A fixed total here would let one client take all places from the others.
+ * their number. The HTTP plugin bounds those that have no connection. A fixed total here would let
+ * one client take all places from the others.
  */
 
 import { Turns } from "../limits/turns.ts";

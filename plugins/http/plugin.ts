@@ -12,10 +12,12 @@
  *
  * Limits: bodies (`jsonBodyBytesMax`, `kv_max_value_size`, `txn_max_req_len`), headers
  * (`max_header_bytes`), connections per client (`http_max_conns_per_client`) and remembered targets
- * (`hotTargetsMax`). The core limits waiting requests and encoded responses.
+ * (`hotTargetsMax`). Waiting requests are charged to their connections, or counted by
+ * in-process-limit.ts. The core limits encoded responses.
  */
 
 import { type AgentConfig, clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
@@ -27,6 +29,7 @@ import { verifyConnection } from "./access.ts";
 import { HttpApp } from "./app.ts";
 import { type ApiContext, apiContext } from "./context.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
+import { InProcessLimit } from "./in-process-limit.ts";
 import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
 import {
@@ -56,11 +59,13 @@ class HttpService implements Lifecycle {
   readonly #context: InternalContext<undefined>;
   readonly #listeners: HttpListener[] = [];
   readonly #closing = new CancelSource();
+  readonly #inProcessLimit: InProcessLimit;
   #app: HttpApp | undefined;
   #handleInProcess: HttpApp["handle"] | undefined;
 
   constructor(context: InternalContext<undefined>) {
     this.#context = context;
+    this.#inProcessLimit = new InProcessLimit(new RefusalLog(context.runtime.clock, context.logger));
     context.extend(inProcessHttpApiPoint, {
       send: (request) => this.#send(request),
       fetch: async (request, from = inProcessAddress) => this.#runningApp().fetch(request, from, this.#handleInProcess),
@@ -76,7 +81,7 @@ class HttpService implements Lifecycle {
     const middleware = this.#context.extensions(httpMiddleware);
     const handle = withMiddleware(api, app, middleware);
     const inProcessMiddleware = middleware.filter(({ appliesInProcess }) => appliesInProcess);
-    this.#handleInProcess = withMiddleware(api, app, inProcessMiddleware);
+    this.#handleInProcess = this.#inProcessLimit.apply(withMiddleware(api, app, inProcessMiddleware));
     for (const at of agent.config.httpAddrs) announce("http", await this.#listen("http", at, app, handle));
     const bound = this.#listeners.map(({ local }) => local);
     await listenOnIpv6Loopback(bound, logger, (at) => this.#listen("http", at, app, handle));
@@ -111,7 +116,7 @@ class HttpService implements Lifecycle {
       at,
       ...(scheme === "https" && { tls }),
       socketAccess: agent.config.unixSockets,
-      fetch: (request, from) => app.fetch(request as Request, from, handle),
+      fetch: (request, from) => app.fetch(request as Request, from, this.#inProcessLimit.apply(handle)),
       // `direct` sees every request from a socket first, and none from inside the process.
       direct(request) {
         verifyConnection(agent, request);
