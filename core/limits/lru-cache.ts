@@ -1,7 +1,7 @@
 /**
  * A map that evicts its least recently used entries. A hit allocates nothing.
  *
- * With `a1inMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low Overhead High
+ * With `newEntriesMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low Overhead High
  * Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys which are read
  * only once take little memory. Without it, every entry begins in Am.
  *
@@ -15,7 +15,7 @@
 import type { Millis } from "../types/ids.ts";
 import type { CacheBudget } from "./cache-budget.ts";
 
-/** A1in is also limited in bytes: to `a1inMax` values of this size. */
+/** A1in is also limited in bytes: to `newEntriesMax` values of this size. */
 const a1inValueBytes = 8192;
 /** Longer than a blocking query waits by default. */
 const idleMaxDefault: Millis = 900_000;
@@ -28,8 +28,8 @@ export interface LruCacheOptions<Value> {
   readonly bytesMax?: number;
   /** The approximate memory of an entry, besides its key and the bytes given to `set`. */
   readonly entryBytes?: number;
-  /** The number of entries in A1in, which the paper calls Kin. */
-  readonly a1inMax?: number;
+  /** The number of entries that are kept after a single use. The paper calls this size of A1in Kin. */
+  readonly newEntriesMax?: number;
   /**
    * While A1in overflows, entries of Am expire after this time without use. So there is no timer.
    * Needs `budget`, for the time.
@@ -145,7 +145,7 @@ export class LruCache<Key extends string | number, Value> {
   }
 
   #add(key: Key, value: Value): Link<Key, Value> {
-    const wasAdmitted = this.#options.a1inMax === undefined || this.#a1out?.has(key) === true;
+    const wasAdmitted = this.#options.newEntriesMax === undefined || this.#a1out?.has(key) === true;
     const queue = wasAdmitted ? this.#am : this.#a1in;
     const link = { key, wasAdmitted, value, bytes: 0, usedAt: 0, queue, older: undefined, newer: undefined };
     this.#links.set(key, link);
@@ -155,12 +155,12 @@ export class LruCache<Key extends string | number, Value> {
 
   /** The newest entry stays however large it is, because its reader may come back for it. */
   #trimA1in(): void {
-    const { a1inMax = 0, entryBytes = 0, idleMax = idleMaxDefault } = this.#options;
-    const bytesMax = a1inMax * (entryBytes + a1inValueBytes);
+    const { newEntriesMax = 0, entryBytes = 0, idleMax = idleMaxDefault } = this.#options;
+    const bytesMax = newEntriesMax * (entryBytes + a1inValueBytes);
     const a1in = this.#a1in;
     // A1in can be much longer after its entries were needed. It then shrinks over several calls.
-    for (let evicted = 0; evicted < a1inMax && a1in.size > 1; evicted++) {
-      if (a1in.size <= a1inMax && a1in.bytes <= bytesMax) return;
+    for (let evicted = 0; evicted < newEntriesMax && a1in.size > 1; evicted++) {
+      if (a1in.size <= newEntriesMax && a1in.bytes <= bytesMax) return;
       if (!this.#evictUnlessNeeded(a1in.oldest as Link<Key, Value>)) return;
       const { oldest } = this.#am;
       if (oldest !== undefined && (this.#budget?.now ?? 0) - oldest.usedAt >= idleMax) this.#evictUnlessNeeded(oldest);
@@ -182,7 +182,7 @@ export class LruCache<Key extends string | number, Value> {
   }
 
   #addToA1out(key: Key): void {
-    if (this.#options.a1inMax === undefined) return;
+    if (this.#options.newEntriesMax === undefined) return;
     this.#a1out ??= new KeyHashes(a1outSlotsPerEntry * this.#sizeMax);
     this.#a1out.add(key);
   }

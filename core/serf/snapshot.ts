@@ -10,6 +10,9 @@
  */
 import { type Address, formatAddress } from "../ports/net.ts";
 
+/** The file of the LAN pool, in the data directory. */
+export const lanSnapshotFile = "serf/local.snapshot";
+
 export interface SnapshotContent {
   /** Members that were alive, by name. */
   readonly alive: ReadonlyMap<string, Address>;

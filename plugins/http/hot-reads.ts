@@ -18,7 +18,7 @@ export const hotTargetBytesMax = 512;
 export type UrlToQueryCache = LruCache<string, SharedReplyRead>;
 
 export function createUrlToQueryCache(budget?: CacheBudget): UrlToQueryCache {
-  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, a1inMax: readOnceMax });
+  return new LruCache(hotTargetsMax, { budget, entryBytes: 1536, newEntriesMax: readOnceMax });
 }
 
 export interface UrlWithIndexAndWait {

@@ -42,7 +42,7 @@ export class CallerFactory {
 
   constructor(options: CallerFactoryOptions) {
     this.#options = options;
-    this.#compiled = new LruCache(compiledMax, { budget: options.cacheBudget, entryBytes: 4096, a1inMax: 256 });
+    this.#compiled = new LruCache(compiledMax, { budget: options.cacheBudget, entryBytes: 4096, newEntriesMax: 256 });
     this.#lane = new SerialQueue(options.clock, pendingAclCompilationsMax);
   }
 

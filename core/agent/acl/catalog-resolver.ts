@@ -43,7 +43,7 @@ export class CatalogResolver implements Resolver {
     const { clock, crypto, catalog } = options;
     this.#options = options;
     this.#callers = new CallerFactory(options);
-    this.#known = new TokenSecretCache(crypto, knownMax, { budget: options.cacheBudget, entryBytes: 1024, a1inMax: 1024 });
+    this.#known = new TokenSecretCache(crypto, knownMax, { budget: options.cacheBudget, entryBytes: 1024, newEntriesMax: 1024 });
     this.#watches = new PermissionWatches({ clock, holds: (caller) => this.#holds(caller) });
     this.#subscription = catalog.watches.follow(grantTopics);
     catalog.watches.watch(grantTopics, () => this.#watches.check());

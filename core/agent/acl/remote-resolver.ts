@@ -77,8 +77,8 @@ export class RemoteResolver implements Resolver {
     // An idle token must outlast an outage of the servers, even if it was used only once. So A1in
     // is half of the cache, and four times as large as the whole cache of Consul's client agents.
     const retention = { budget: options.cacheBudget, idleMax: Number.POSITIVE_INFINITY };
-    this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096, a1inMax: knownMax / 2 });
-    this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024, a1inMax: 512 });
+    this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096, newEntriesMax: knownMax / 2 });
+    this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024, newEntriesMax: 512 });
     this.#watches = new PermissionWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
   }
 

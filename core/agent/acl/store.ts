@@ -93,7 +93,7 @@ export class AclStore implements StoreApi {
     this.#authorizedReads = new LruCache(authorizedReadsMax, {
       budget: options.cacheBudget,
       entryBytes: 256,
-      a1inMax: 512,
+      newEntriesMax: 512,
     });
     this.#sharedResponses = new SharedResponses(options.cacheBudget);
     this.#writes = new AclWrites({ ...options, views: this.#views });

@@ -62,12 +62,12 @@ export class FilteredCatalogs {
 
   constructor(options: FilteredCatalogsOptions) {
     this.#options = options;
-    this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, a1inMax: 256 });
+    this.#views = new LruCache(viewsMax, { budget: options.cacheBudget, entryBytes: 1024, newEntriesMax: 256 });
     const retention = { budget: options.cacheBudget, entryBytes: 256 };
     // A waiting reader looks idle, and a hidden change could move a forgotten index.
     const results: Shown["results"] = new LruCache(shownMax, {
       ...retention,
-      a1inMax: 2048,
+      newEntriesMax: 2048,
       isNeeded: ({ origin }) => origin.waiters > 0 || this.#versionOf(origin) === origin.version,
     });
     // Without its floor, an index would stay below that of a reader who waits for it.

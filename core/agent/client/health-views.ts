@@ -87,7 +87,7 @@ const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
  */
 const encodedResponsesMax = 64;
 /** The limits for the encoded responses of all views: in all, and of those that were read once. */
-const allEncodedResponses = { sizeMax: 16_384, a1inMax: 64 };
+const allEncodedResponses = { sizeMax: 16_384, newEntriesMax: 64 };
 /** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
 /** A view ends after this time without readers, because its server must send it every change. */
@@ -152,7 +152,7 @@ export class HealthViews {
   readonly #encodedResponses = new Map<string, EncodedResponse>();
   /** Decides which of them stay until then. By `versionKey`. */
   readonly #admitted = new LruCache<string, EncodedResponse>(allEncodedResponses.sizeMax, {
-    a1inMax: allEncodedResponses.a1inMax,
+    newEntriesMax: allEncodedResponses.newEntriesMax,
     onEvicted: (response) => this.#dropEncodedResponse(response),
   });
   /** The last encoding in progress, by the key of its request alone. */

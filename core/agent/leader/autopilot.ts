@@ -446,7 +446,7 @@ export class Autopilot {
         alive.has(id) &&
         // Without a connection, only gossip says whether it is a read replica.
         peers.isConnected(id) &&
-        now - progress.lastContact <= lastContactThreshold + 2 * heartbeatInterval(config) &&
+        now - progress.lastContact <= lastContactThreshold + 2 * heartbeatIntervalMax(config) &&
         raft.lastIndex - progress.match <= maxTrailingLogs;
       if (!healthy) this.#healthySince.delete(id);
       else if (!this.#healthySince.has(id)) this.#healthySince.set(id, now);
@@ -487,7 +487,7 @@ export function isFollowerUnreachable(options: Contacts & { readonly peers: Pick
 
 function isSilent({ clock, raft, config }: Contacts, id: NodeId): boolean {
   const progress = raft.progressOf(id);
-  return progress !== undefined && clock.monotonic() - progress.lastContact > heartbeatsMissedMax * heartbeatInterval(config);
+  return progress !== undefined && clock.monotonic() - progress.lastContact > heartbeatsMissedMax * heartbeatIntervalMax(config);
 }
 
 /** Returns the settings in the log, or this server's own if the log has none. */
@@ -496,6 +496,6 @@ export function settingsOf({ catalog, currentConfig }: Pick<AutopilotOptions, "c
 }
 
 /** The time between two heartbeats of the leader, at most. */
-export function heartbeatInterval({ raftMultiplier, devMode }: Pick<AgentConfig, "raftMultiplier" | "devMode">): Millis {
+export function heartbeatIntervalMax({ raftMultiplier, devMode }: Pick<AgentConfig, "raftMultiplier" | "devMode">): Millis {
   return raftTiming(raftMultiplier, devMode).heartbeat / 10;
 }

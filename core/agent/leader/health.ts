@@ -20,7 +20,7 @@ import { majority } from "../../raft/quorum.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
 import { serverOf } from "../members/servers.ts";
-import { heartbeatInterval, settingsOf } from "./autopilot.ts";
+import { heartbeatIntervalMax, settingsOf } from "./autopilot.ts";
 import type { NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
@@ -203,7 +203,7 @@ export class ClusterHealthMonitor {
       lastTerm: raft.lastTerm,
       lastIndex: raft.lastIndex,
       settings: settingsOf(this.#options),
-      contactGrace: 2 * heartbeatInterval(config),
+      contactGrace: 2 * heartbeatIntervalMax(config),
     };
   }
 }

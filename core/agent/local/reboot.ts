@@ -23,7 +23,7 @@ import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
-import { wasContinuedBySerf } from "../../serf/snapshot.ts";
+import { lanSnapshotFile, wasContinuedBySerf } from "../../serf/snapshot.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
@@ -31,7 +31,6 @@ import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
 
 const fileName = "boot-id";
-const gossipFileName = "serf/local.snapshot";
 /** Stands for the boot before that of a new data directory. Only 1.0.0-rc.2 has stored it. */
 const noBoot = "none";
 /** The contents of the file for a system that has no boot ID. */
@@ -95,7 +94,7 @@ export class Reboot {
    */
   async #lastBoot(saved: string | undefined): Promise<string> {
     // Gossip reports a file that cannot be read.
-    const gossipFile = await this.#options.files.get(gossipFileName).catch(() => emptyBytes);
+    const gossipFile = await this.#options.files.get(lanSnapshotFile).catch(() => emptyBytes);
     if (gossipFile === undefined) return saved ?? noBoot;
     return saved === undefined || wasContinuedBySerf(text(gossipFile)) ? unknownBoot : saved;
   }

@@ -3,6 +3,7 @@
  * servers of all datacenters ("wan").
  */
 
+import { lanSnapshotFile } from "../../serf/snapshot.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
@@ -73,7 +74,7 @@ function surroundingsOf(
       bind: { host: config.serfLanBind, port: ports.serfLan },
       advertise: config.advertiseAddr,
       gossip: config.gossipLan,
-      memory: "serf/local.snapshot",
+      memory: lanSnapshotFile,
     };
   return {
     bind: { host: config.serfWanBind, port: ports.serfWan },

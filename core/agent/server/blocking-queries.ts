@@ -113,7 +113,7 @@ export class QueryCache {
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
     const { renderedMax = renderedMaxDefault, renderedBytesMax: bytesMax = renderedBytesMaxDefault } = options.limits;
-    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, a1inMax: readOnceMax };
+    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, newEntriesMax: readOnceMax };
     this.#rendered = new LruCache(renderedMax, { ...retention, onEvicted: (entry) => this.#evict(entry) });
   }
 

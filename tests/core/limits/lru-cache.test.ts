@@ -24,7 +24,7 @@ function startedBudget(memory: Memory): CacheBudget {
 
 function with2Q(options: LruCacheOptions<string> = {}) {
   const clock = new VirtualClock();
-  const cache = new LruCache<string, string>(100, { budget: new CacheBudget({ clock }), a1inMax: 2, ...options });
+  const cache = new LruCache<string, string>(100, { budget: new CacheBudget({ clock }), newEntriesMax: 2, ...options });
   const fillAfter = (millis: number, keys: string): string => {
     clock.skip(millis);
     return keysOf(fill(cache, keys));
@@ -66,7 +66,7 @@ describe("LruCache", () => {
   });
 
   it("LruCache with 2Q keeps only the newest of large entries that were read once, and admits one that returns", () => {
-    const { cache } = with2Q({ a1inMax: 50 });
+    const { cache } = with2Q({ newEntriesMax: 50 });
     const setLarge = (keys: string): string => {
       for (const key of keys) cache.set(key, key, 1_000_000);
       return keysOf(cache);
@@ -88,7 +88,7 @@ describe("LruCache", () => {
   });
 
   it("LruCache with 2Q answers the third pass over a working set that is 20 times as large as A1in", () => {
-    const cache = new LruCache<string, string>(20_000, { a1inMax: 500 });
+    const cache = new LruCache<string, string>(20_000, { newEntriesMax: 500 });
     assert.deepEqual([readInTurn(cache, 10_000), cache.size], [0, 500]);
     readInTurn(cache, 10_000);
     assert.ok(readInTurn(cache, 10_000) > 9900);

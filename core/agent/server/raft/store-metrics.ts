@@ -32,7 +32,7 @@ export class RequestAndApplyMetrics {
   constructor(metrics: Metrics, budget?: CacheBudget) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
-    const counters = () => new LruCache<string, Counter>(servicesMax, { budget, entryBytes: 1024, a1inMax: 128 });
+    const counters = () => new LruCache<string, Counter>(servicesMax, { budget, entryBytes: 1024, newEntriesMax: 128 });
     const services = (prefix: string): CountServiceQuery => {
       const [all, missing, tagged] = [counters(), counters(), counters()];
       return (service, tag, found) => {
