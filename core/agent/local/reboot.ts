@@ -18,6 +18,7 @@
 import type { ReadMeta, StoreApi } from "../../api/store.ts";
 import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
+import type { QueryResults } from "../../catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, SessionRecord } from "../../catalog/model/records.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
@@ -190,24 +191,31 @@ export class Reboot {
   /** False if the token is not allowed to. */
   async #endSessions(): Promise<boolean> {
     const { store, token, logger, mayHideSessions } = this.#options;
-    const { id, node, address } = this.#options.node();
-    const options = { consistency: "default", token: token() } as const;
-    const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, options);
+    const { node } = this.#options.node();
+    const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, { consistency: "default", token: token() });
     const mayBeHidden = mayHideSessions || sessions.meta.isFiltered === true;
     if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) {
       await this.#requireNoTakeover(sessions.meta);
       return true;
     }
-    if (this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) {
-      if (this.#hasRebooted)
-        logger.log(
-          "warn",
-          "sessions from before this machine's boot were not ended, because newer ones may exist. Destroy any that hold locks",
-        );
-      return true;
-    }
+    if (!this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) return this.#resetHealth();
 
-    const { result: known } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, options);
+    if (this.#hasRebooted)
+      logger.log(
+        "warn",
+        "sessions from before this machine's boot were not ended, because newer ones may exist. Destroy any that hold locks",
+      );
+    return true;
+  }
+
+  /**
+   * Ends the sessions after a reboot, by replacing the check `serfHealth`. Throws while the node
+   * belongs to another agent. False if the token is not allowed to.
+   */
+  async #resetHealth(): Promise<boolean> {
+    const { logger, mayHideSessions } = this.#options;
+    const { id, address } = this.#options.node();
+    const known = await this.#readNode();
     if (known === undefined) return !mayHideSessions;
     const check = known.checks.find(({ checkId }) => checkId === serfHealth);
     if (check === undefined || check.status === "critical") return true;
@@ -218,9 +226,15 @@ export class Reboot {
     const rejectReason = await this.#replace(check);
     if (rejectReason?.startsWith("Permission denied")) return false;
     if (rejectReason !== undefined) throw rejected(rejectReason);
-    if (sessions.result.some(dependsOnNodeHealth) || mayHideSessions)
-      logger.log("info", "ended any sessions of this node from before its machine's boot");
+    logger.log("info", "ended any sessions of this node from before its machine's boot");
     return true;
+  }
+
+  async #readNode(): Promise<QueryResults["nodeInfo"]> {
+    const { store, token } = this.#options;
+    const { node } = this.#options.node();
+    const { result } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { consistency: "default", token: token() });
+    return result;
   }
 
   /**
@@ -228,14 +242,10 @@ export class Reboot {
    * new session, too. If that takes long, the other agent is alive and keeps the node.
    */
   async #requireNoTakeover(meta: ReadMeta): Promise<void> {
-    const { store, token } = this.#options;
-    const { id, node } = this.#options.node();
+    const { id } = this.#options.node();
     if (this.#lateSince(meta) !== undefined) return;
 
-    const { result: known } = await store.read<"nodeInfo">(
-      { kind: "nodeInfo", node },
-      { consistency: "default", token: token() },
-    );
+    const known = await this.#readNode();
     if (known === undefined || known.node.id === id || known.node.id === "") return;
     if (known.checks.some(({ checkId, status }) => checkId === serfHealth && status === "passing"))
       throw otherAgentError(known.node);
