@@ -273,7 +273,7 @@ Limits:
   limits.txn_max_req_len: The largest body of a request to `/v1/txn`, in bytes. If
     `limits.kv_max_value_size` is larger, that applies.
   limits.rpc_rate: How many requests per second this agent may make to the servers' state. A negative
-    number means no limit.
+    number means no limit. Session renewals are counted separately, at the same rate.
   limits.rpc_max_burst: How many requests this agent may make in a row before `limits.rpc_rate` applies.
   limits.request_limits.mode: What a server does with requests beyond its
     [request rate limits](limits.md#request-rate-limits). `disabled` counts nothing, `permissive` logs
