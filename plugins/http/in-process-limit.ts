@@ -30,9 +30,12 @@ export class InProcessLimit {
 
   async #count(handle: Handle, request: DirectRequest): Promise<HttpReply> {
     if (this.#waiting >= inProcessBlockingQueriesMax) {
-      this.#refusals.log("Refusing blocking queries from inside the process, because too many wait. No setting raises this limit", {
-        limit: inProcessBlockingQueriesMax,
-      });
+      this.#refusals.log(
+        "Refusing blocking queries from inside the process, because too many wait. No setting raises this limit",
+        {
+          limit: inProcessBlockingQueriesMax,
+        },
+      );
       return tooMany;
     }
 

@@ -34,7 +34,13 @@ export class CacheEntries<Entry extends CacheKey> {
   constructor(clock: Clock, budget: CacheBudget | undefined, onEvicted: (entry: Entry) => void = () => {}) {
     this.#clock = clock;
     this.#onEvicted = onEvicted;
-    const retention = { budget, bytesMax: cacheBytesMax, entryBytes: 8192, newEntriesMax: 128, idleMax: Number.POSITIVE_INFINITY };
+    const retention = {
+      budget,
+      bytesMax: cacheBytesMax,
+      entryBytes: 8192,
+      newEntriesMax: 128,
+      idleMax: Number.POSITIVE_INFINITY,
+    };
     this.#filled = new LruCache(cacheEntriesMax, { ...retention, onEvicted: (slot) => this.#evict(slot) });
   }
 

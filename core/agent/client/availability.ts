@@ -30,7 +30,10 @@ export interface AvailabilityOptions {
 }
 
 /** Never rejects. Without any address, the servers are down. */
-export async function probeAvailability(options: AvailabilityOptions, addresses: readonly Address[]): Promise<ServerAvailability> {
+export async function probeAvailability(
+  options: AvailabilityOptions,
+  addresses: readonly Address[],
+): Promise<ServerAvailability> {
   const results = await Promise.all(addresses.map((address) => probeServer(options, address)));
   if (results.includes("up")) return "up";
   return results.includes("unknown") ? "unknown" : "down";

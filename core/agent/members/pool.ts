@@ -3,10 +3,10 @@
  * servers of all datacenters ("wan").
  */
 
-import { lanSnapshotFile } from "../../serf/snapshot.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
+import { lanSnapshotFile } from "../../serf/snapshot.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";

@@ -180,7 +180,17 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
   const refusals = new RefusalLog(clock, logger);
-  const queryCache = createQueryCache({ watchMemory, refusals, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const queryCache = createQueryCache({
+    watchMemory,
+    refusals,
+    config,
+    catalog,
+    clock,
+    random,
+    meta,
+    cacheBudget,
+    metrics: storeMetrics,
+  });
   const holdTimeout = () => currentConfig().rpcHoldTimeout;
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));

@@ -17,13 +17,13 @@
  * Invariant: every answer was the catalog's state at some moment between question and answer.
  */
 
-import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { type BlockingOptions, type CachedResult, type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type Query, type QueryKind, type QueryOf, type QueryResults, type Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { WatchMemory } from "../../time/transfer.ts";

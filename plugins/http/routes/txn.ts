@@ -179,7 +179,10 @@ function requireValueFits(context: ApiContext, request: HttpRequest, kv: Decoded
   if (!(value instanceof Uint8Array) || value.length <= bytesMax) return;
 
   logTooLarge(context, request, "limits.kv_max_value_size");
-  throw new HttpError(413, `Value for key ${jsonString(asString(kv?.["Key"]))} is too large (${value.length} > ${bytesMax} bytes)`);
+  throw new HttpError(
+    413,
+    `Value for key ${jsonString(asString(kv?.["Key"]))} is too large (${value.length} > ${bytesMax} bytes)`,
+  );
 }
 
 async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
