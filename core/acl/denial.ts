@@ -40,3 +40,6 @@ export function aclNotBootstrappedError(): AgentError {
 export function isUnknownTokenError(error: unknown): boolean {
   return messageOf(error).endsWith(unknownTokenMessage);
 }
+
+/** Begins the message of a denial that says nothing about the token, because no leader answers. */
+export const uncheckedTokenPrefix = "Permission denied: cannot check the token";

@@ -145,8 +145,13 @@ export class Warnings implements WarningSink {
 }
 
 /** Whether `warning` has this type, or hides a warning that has it. */
-export function isOrHides(warning: Warning, { code }: WarningType): boolean {
+export function isOrHides(warning: Pick<Warning, "code" | "consequences">, { code }: WarningType): boolean {
   return warning.code === code || warning.consequences.includes(code);
+}
+
+/** The code of a user's plugin is "PLUGIN.CODE". The plugin chooses its texts, so they may vary. */
+export function isPluginCode(code: string): boolean {
+  return code.includes(".");
 }
 
 function deleteExpired(bySubject: Map<string, RaisedWarning>, now: Millis): void {

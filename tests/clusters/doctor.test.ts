@@ -128,7 +128,7 @@ describe("consul doctor", () => {
     await finds(first, [token], /WARNING \(backup\): Scheduled snapshots are failing. None has succeeded/);
     await restartWith(temporaryFolder());
     assert.equal((await finds(first, [token], /^No problems found/m)).code, 0);
-    assert.equal((await finds(first, [], /WARNING \(token\): The token may not read \/v1\/agent\/self/)).code, 2);
+    assert.equal((await finds(first, [], /WARNING \(token\): The token may not read .*\/v1\/agent\/self/)).code, 2);
   });
 
   it("`consul doctor` does not advise starting a server that is running but unhealthy", async (test) => {
@@ -179,28 +179,80 @@ describe("consul doctor", () => {
       ({ stdout }) => /gossip port and log\. Also start or repair s2/.test(stdout),
     );
     await group.kill(group.servers[1]!);
-    await finds(agent, [insecure], /CRITICAL \(quorum\): The cluster has no leader.* 1 of 3 voters .*Failed: s1, s2/);
-    await finds(agent, ["-skip=quorum"], /WARNING \(backup\): No snapshot is saved without a leader/);
+    await finds(
+      agent,
+      [insecure],
+      /^CRITICAL \((quorum|no-leader)\): The cluster has no leader/,
+      /1 of 3 voters .*Failed: s1, s2/,
+    );
+    await finds(agent, ["-skip=quorum"], /Not checked: Scheduled snapshots, because there is no leader/);
   });
 
   it("`consul doctor` reports the missing leader at a server that cannot tell its configuration", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
-    const { stdout } = await throughProxy(agent, [insecure], (path, body) => {
+    const { stdout } = await throughProxy(agent, [insecure], (path) => {
       if (path.includes("/raft/configuration")) return [500, "No cluster leader"];
-      return path.includes("/self") ? [200, body.replace(/"leader_addr": ?"[^"]*"/, '"leader_addr":""')] : undefined;
+      return path.includes("/status/leader") ? [200, '""'] : undefined;
     });
-    assert.match(stdout, /CRITICAL \(quorum\): This server knows no leader/);
+    assert.match(stdout, /CRITICAL \(quorum\): The agent knows no leader/);
+    assert.match(stdout, /^Not checked: All that needs \/v1\/operator\/raft\/configuration, because of the outage/m);
   });
 
-  it("`consul doctor` prints the whole reason why a server refuses to vote", async (test) => {
+  it("`consul doctor` prints the agent's warnings first and in full, and -skip takes their codes", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
-    const reason = `${"A voter has lost entries. ".repeat(10)}systemctl restart consul`;
-    const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
-      path.includes("/self") ? [200, body.replace(/"raft": ?\{/, `$&"vote_reject_reason":"${reason}",`)] : undefined,
+    const Cause = `${"A voter has lost entries. ".repeat(10)}systemctl restart consul`;
+    const warning = { Severity: "warning", Summary: "It is wrong.", Cause, Remedy: "Fix it.", Consequences: [] };
+    const warnings = [
+      { ...warning, Code: "zone.with-effects", Consequences: ["other"] },
+      { ...warning, Code: "zone.alone" },
+    ];
+    const doctor = (...args: string[]) =>
+      throughProxy(agent, args, (path) => (path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify(warnings)] : undefined));
+    const checksOf = ({ stdout }: { stdout: string }) => stdout.match(/(?<=^WARNING \()[^)]+/gm);
+
+    const all = await doctor("-skip=tls,gossip,backup");
+    assert.deepEqual(checksOf(all), ["zone.with-effects", "zone.alone", "acl"]);
+    assert.match(all.stdout, /It is wrong\. A voter has lost.*systemctl restart consul\n {2}Fix it\.$/m);
+    assert.deepEqual(checksOf(await doctor(`${insecure},zone.alone,zone.with-effects`)), ["zone.with-effects"]);
+  });
+
+  it("`consul doctor` reports only the cause at an agent that is cut off from the servers", async (test) => {
+    const agent = await start(test);
+    const cause = {
+      Code: "a-cause",
+      Severity: "critical",
+      Summary: "",
+      Cause: "",
+      Remedy: "",
+      Consequences: ["servers-unreachable"],
+    };
+    const { stdout } = await throughProxy(agent, [], (path) =>
+      path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify([cause])] : undefined,
     );
-    assert.match(stdout, /CRITICAL \(quorum\): .*refuses to vote.*\n +A voter has lost.*systemctl restart consul$/m);
+    assert.deepEqual(stdout.match(/^(CRITICAL|WARNING) \S+/gm), ["CRITICAL (a-cause):"]);
+    assert.match(stdout, /^Not checked: The rest of the cluster.*\n\n1 problem found, and 1 item could not be checked\.$/m);
+  });
+
+  it("`consul doctor` names the missing leader, and does not blame the token, after all servers of `tls init` died", async (test) => {
+    const { servers, folder, management, start } = await secureCluster(test, 3);
+    for (const server of servers) server.signal("SIGKILL");
+    await Promise.all(servers.map((server) => server.ended()));
+    const survivor = await start(1, join(folder, "s1"), ["-config-dir=."], /running/);
+    const recovery = `-token-file=${join(folder, "recovery.token")}`;
+
+    const [withManagement, withRecovery, info] = await Promise.all([
+      survivor.consul(["doctor", `-token=${management}`]),
+      survivor.consul(["doctor", recovery]),
+      survivor.consul(["info", recovery]),
+    ]);
+    assert.deepEqual(withManagement.stdout.match(/^(CRITICAL|WARNING)/gm), ["CRITICAL"], withManagement.stdout);
+    for (const { stdout } of [withManagement, withRecovery]) {
+      assert.match(stdout, /^CRITICAL .*leader/);
+      assert.doesNotMatch(stdout, /Give a token/);
+    }
+    assert.equal(info.code, 0, info.stderr);
   });
 
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
@@ -245,7 +297,14 @@ describe("consul doctor", () => {
   it("`consul doctor` works against Consul 1.8.7, and reports mixed releases", withConsul, async (test) => {
     const server = await start(test, realConsul);
     assert.equal(
-      (await finds(server, ["-skip=acl,tls,gossip"], /^No problems/m, /no memory limit/, /last backup is unknown/)).code,
+      (
+        await finds(
+          server,
+          ["-skip=acl,tls,gossip"],
+          /^No problems found, but \d items could not be checked/m,
+          /^Not checked: The agent's own warnings/m,
+        )
+      ).code,
       0,
     );
     await finds(server, [], /ACLs are off/, /TLS is off/, /Gossip is not encrypted/);
@@ -271,8 +330,9 @@ describe("consul doctor", () => {
 
   it("`consul doctor` does not blame the token at a client agent that has no server to check it", async (test) => {
     const args = ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, '-hcl=acl { enabled = true default_policy = "deny" }'];
-    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /reaches no server/);
-    assert.deepEqual(stdout.match(/^\w+ \((?:api|token)\)/gm), ["CRITICAL (api)"]);
+    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /^CRITICAL.*server/);
+    assert.deepEqual(stdout.match(/^(CRITICAL|WARNING)/gm), ["CRITICAL"], stdout);
+    assert.match(stdout, /^Not checked: Everything that needs a token/m);
   });
 
   it("`consul doctor` exits with 1 when no agent is reachable or -skip names an unknown check", async () => {

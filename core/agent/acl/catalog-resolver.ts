@@ -1,6 +1,6 @@
 /** Resolves secrets from a server's own catalog. A change of a token or a policy holds at once. */
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { aclNotBootstrappedError, unknownTokenError } from "../../acl/denial.ts";
+import { aclNotBootstrappedError, uncheckedTokenPrefix, unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
@@ -81,7 +81,7 @@ export class CatalogResolver implements Resolver {
       if (cancel?.aborted === true) throw cause;
       if (isCache) return this.#require(secret);
       if (downPolicy === "allow") return this.#callers.withoutRules("allow");
-      const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without a leader`;
+      const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without a leader`;
       throw new AgentError("permission-denied", { message, cause });
     }
     return this.#require(secret);

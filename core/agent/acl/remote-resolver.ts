@@ -9,7 +9,7 @@
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { unknownTokenError } from "../../acl/denial.ts";
+import { uncheckedTokenPrefix, unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
@@ -170,7 +170,7 @@ export class RemoteResolver implements Resolver {
     // The token may well be valid, so its owner must be told to try again.
     if (isRetryElsewhereError(cause)) throw cause;
     if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
-    const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
+    const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }
 

@@ -32,6 +32,7 @@ const flags = {
   "no-acl": switchFlag("Leave ACLs off. Every account on every machine may then do everything."),
 } as const;
 const tokenFile = "management.token";
+const recoveryTokenFile = "recovery.token";
 const usage = "consul tls init [options] [NAME=]ADDRESS...";
 
 export const command = defineCommand({
@@ -41,7 +42,8 @@ Makes a CA, a gossip key, and a folder for each server with its certificate and 
 client agents and the command line.
 
 ACLs deny all that no token allows. The file management.token gets the first token. The servers make their own agent tokens,
-and those of clients that start with a join code.
+and those of clients that start with a join code. The file recovery.token gets a token that lets you examine a server while
+the cluster has no leader.
 
 ADDRESS is the IP address or host name at which the other agents reach a server. NAME becomes its node name.`,
   examples: [{ purpose: "Prepare a cluster of three", line: "consul tls init s1=10.0.0.1 s2=10.0.0.2 s3=10.0.0.3" }],
@@ -71,9 +73,12 @@ ports {
 
 const aclSettings: Settings = { enabled: true, default_policy: "deny", enable_token_persistence: true };
 
-/** Only servers get the management token. They hold all secrets in their data directory anyway. */
-function serverAcl(management: string): string {
-  const tokens = blockOf("tokens", hclOf({ initial_management: management }));
+/**
+ * Only servers get these tokens. They hold all secrets in their data directory anyway. Clients share
+ * one folder, so a recovery token there would let each of them control the others.
+ */
+function serverAcl({ management, recovery }: { readonly management: string; readonly recovery: string }): string {
+  const tokens = blockOf("tokens", hclOf({ initial_management: management, agent_recovery: recovery }));
   return (
     blockOf("acl", hclOf({ ...aclSettings, issue_agent_tokens: true }) + tokens) +
     "\n# A client with an agent token gets its certificate from the servers.\n" +
@@ -103,7 +108,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     verify_server_hostname: true,
     ca_file: `${home}/ca.pem`,
   };
-  const management = flags["no-acl"] ? undefined : uuid(context.crypto);
+  const tokens = flags["no-acl"] ? undefined : { management: uuid(context.crypto), recovery: uuid(context.crypto) };
   const makeFolder = (path: string) => orFail(`Error making ${path}`, context.host.makeDirectory(path));
   const fill = async (
     folder: string,
@@ -124,15 +129,17 @@ async function run(call: Call<typeof flags>): Promise<number> {
     if (own === undefined) return;
     const settings = { ...own, ...common, cert_file: `${home}/${role}.pem`, key_file: `${home}/${role}-key.pem` };
     await save(context, { path: `${path}/tls.hcl`, content: hclOf(settings) + listeners, mode: secretMode });
-    if (management === undefined) return;
-    const content = role === "server" ? serverAcl(management) : blockOf("acl", hclOf(aclSettings));
+    if (tokens === undefined) return;
+    const content = role === "server" ? serverAcl(tokens) : blockOf("acl", hclOf(aclSettings));
     await save(context, { path: `${path}/acl.hcl`, content, mode: secretMode });
   };
 
   await makeFolder(out);
   await saveCredential(context, `${out}/${domain}-agent-ca`, authority);
-  if (management !== undefined)
-    await save(context, { path: `${out}/${tokenFile}`, content: `${management}\n`, mode: secretMode });
+  if (tokens !== undefined) {
+    await save(context, { path: `${out}/${tokenFile}`, content: `${tokens.management}\n`, mode: secretMode });
+    await save(context, { path: `${out}/${recoveryTokenFile}`, content: `${tokens.recovery}\n`, mode: secretMode });
+  }
   for (const { name, address, isIp, folder } of servers) {
     const own = {
       server: true,
@@ -170,6 +177,9 @@ Add each other machine with a join code, which brings its keys, its certificate 
 DNS needs no token. A service needs one to register, as "token" in its definition:
 
     consul acl token create -service-identity=web
+
+While there is no leader, a server that has restarted accepts only the token in
+${out}/${recoveryTokenFile}. Keep it for consul doctor, info and monitor in an outage.
 `;
   return `
 Copy the files of each server's folder into ${home} on that server. The agent's user must be
@@ -193,7 +203,7 @@ With the package for servers, use these commands instead:
 
 function parseServers(args: readonly string[]): readonly Server[] {
   if (args.length === 0) throw new CommandError(`Name each server, as in s1=10.0.0.1.\n\nUsage: ${usage}`);
-  const folders = new Set(["client", "cli", tokenFile]);
+  const folders = new Set(["client", "cli", tokenFile, recoveryTokenFile]);
   const addresses = new Set<string>();
   return args.map((word) => {
     const [, name, address = ""] = /^(?:([^=]*)=)?(.*)$/s.exec(word) ?? [];

@@ -2,23 +2,28 @@
  * Reads from the agent for `consul doctor`. A read that is denied or fails becomes a finding, so a
  * check that could not be made never counts as passed.
  */
+import { uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { text } from "../../../core/types/bytes.ts";
-import { messageOf, noKnownServersMessage } from "../../../core/types/errors.ts";
+import { dialPrefix, messageOf, noKnownServersMessage, noLeader } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
 import type { CliContext } from "../context.ts";
-import { type Report, sanitizeText } from "./report.ts";
+import { formatNames, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 
 /** Longer than the 7 s for which an agent holds a request while it looks for a leader. */
 const requestTimeout: Millis = 15_000;
 const responseBytesMax = 256 * 1024 * 1024;
+export const warningsPath = "/v1/agent/warnings";
+const leaderPath = "/v1/status/leader";
+/** An error with one of these texts says nothing about the request or its token. */
+const outageTexts = [uncheckedTokenPrefix, noLeader().message, noKnownServersMessage, dialPrefix];
 /** Consul lacks these. Every agent has all other paths. */
-const optionalPaths = ["/v1/operator/snapshot-schedule", "/v1/health/outages", "/v1/health/since"];
+const optionalPaths = [warningsPath, "/v1/operator/snapshot-schedule", "/v1/health/outages", "/v1/health/since"];
 
 /** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
 export interface AgentSelfResponse {
@@ -26,16 +31,11 @@ export interface AgentSelfResponse {
   readonly Member: { readonly Addr: string };
   readonly Stats: {
     readonly serf_lan?: { readonly encrypted?: string; readonly members?: string };
-    readonly consul?: { readonly leader_addr?: string };
-    readonly raft?: { readonly write_failure?: string; readonly vote_reject_reason?: string };
-    readonly agent?: { readonly write_failure?: string };
   };
   readonly DebugConfig: {
     readonly ACLsEnabled?: boolean;
     readonly ACLDefaultPolicy?: string;
     readonly ACLResolverSettings?: { readonly ACLDefaultPolicy?: string };
-    readonly AutoEncryptTLS?: boolean;
-    readonly ConnectEnabled?: boolean;
     readonly DNSAddrs?: readonly string[] | null;
     readonly DNSDomain?: string;
     readonly DNSOnlyPassing?: boolean;
@@ -47,63 +47,123 @@ export interface AgentSelfResponse {
   };
 }
 
+/** An item of /v1/agent/warnings. */
+export interface WarningResponse {
+  readonly Code: string;
+  readonly Severity: string;
+  readonly Summary: string;
+  readonly Cause: string;
+  readonly Remedy: string;
+  readonly Consequences: readonly string[];
+}
+
+/** The error of a read, by path. */
+type Failures = Map<string, string>;
+
 interface ReaderOptions {
   readonly context: CliContext;
   readonly settings: ClientSettings;
   readonly api: Api;
-  readonly report: Report;
 }
 
 export class AgentReader {
   readonly context: CliContext;
   readonly settings: ClientSettings;
   readonly #api: Api;
-  readonly #report: Report;
-  readonly #responses = new Map<string, Promise<unknown>>();
+  readonly #responses = new Map<string, Promise<HttpClientResponse>>();
+  readonly #outageFailures: Failures = new Map();
+  readonly #denials: Failures = new Map();
+  readonly #otherFailures: Failures = new Map();
   /** The paths whose answers say that ACLs have hidden a part. Consul 1.8 does not tell. */
   readonly filtered = new Set<string>();
 
-  constructor({ context, settings, api, report }: ReaderOptions) {
+  constructor({ context, settings, api }: ReaderOptions) {
     this.context = context;
     this.settings = settings;
     this.#api = api;
-    this.#report = report;
   }
 
-  /** Rejects unless an agent answers. The status is 500 at a client agent without servers. */
+  /** Rejects unless an agent answers. */
   async connect(): Promise<void> {
-    const response = await this.send("/v1/status/leader");
-    const isAgent = response.status === 500 || (response.status === 200 && /^"[^"]*"\s*$/.test(text(response.body)));
-    if (!isAgent)
-      throw new Error(
-        `The response is not from a Consul agent. Check -http-addr. ${sanitizeText(unexpectedResponseError(response).message)}`,
-      );
+    // Without servers, each of these takes seconds, and the leader may never be known.
+    const [warnings, leader] = await Promise.allSettled([this.#sendOnce(warningsPath), this.#sendOnce(leaderPath)]);
+    if (warnings.status === "fulfilled" && warnings.value.status === 200 && text(warnings.value.body).startsWith("[")) return;
+    if (leader.status === "rejected") throw leader.reason;
+
+    // The status is 500 at a client agent without servers.
+    const { status, body } = leader.value;
+    const isAgent = status === 500 || (status === 200 && /^"[^"]*"\s*$/.test(text(body)));
+    if (isAgent) return;
+    const details = sanitizeText(unexpectedResponseError(leader.value).message);
+    throw new Error(`The response is not from a Consul agent. Check -http-addr. ${details}`);
   }
 
   /** Resolves with any status, and rejects if there is no answer. */
-  send(path: string, query: QueryParameters = {}, timeout = requestTimeout): Promise<HttpClientResponse> {
+  send(path: string, query: QueryParameters = {}): Promise<HttpClientResponse> {
     const cancel = new CancelSource();
     const sent = this.#api.send({ method: "GET", path, query, cancel, responseBytesMax });
-    return withTimeout(this.context.clock, timeout, sent).finally(() => cancel.abort());
+    return withTimeout(this.context.clock, requestTimeout, sent).finally(() => cancel.abort());
   }
 
   /**
    * Reads JSON once per path, also without a leader. Null if the agent lacks an optional path.
-   * Undefined after a failure, which is then in the report.
+   * Undefined after a failure, which {@link reportFailures} then reports.
    */
   read<Result>(path: string, query: QueryParameters = { stale: "" }): Promise<Result | null | undefined> {
-    const response = this.#responses.get(path) ?? this.#read(path, query);
-    this.#responses.set(path, response);
-    return response as Promise<Result | null | undefined>;
+    return this.#read(path, query) as Promise<Result | null | undefined>;
   }
 
   self(): Promise<AgentSelfResponse | null | undefined> {
     return this.read<AgentSelfResponse>("/v1/agent/self");
   }
 
+  /** The address of the leader, or "" if the agent knows none. Undefined after a failure. */
+  async leader(): Promise<string | undefined> {
+    return (await this.read<string>(leaderPath)) ?? undefined;
+  }
+
+  /** The agent's warnings. Empty if it does not report any, or if they cannot be read. */
+  async warnings(): Promise<readonly WarningResponse[]> {
+    return (await this.read<WarningResponse[]>(warningsPath)) ?? [];
+  }
+
+  /** Whether the agent cannot check any token, because it reaches no leader. */
+  async cannotCheckToken(): Promise<boolean> {
+    await this.warnings();
+    return this.filtered.has(warningsPath) || this.#outageFailures.has(warningsPath);
+  }
+
+  /** Adds one finding for each kind of failure. Call it after all checks. */
+  reportFailures(report: Report): void {
+    const [outageError] = this.#outageFailures.values();
+    if (outageError !== undefined && report.explainsOutage) {
+      report.unchecked.push(`All that needs ${formatNames([...this.#outageFailures.keys()])}, because of the outage.`);
+    } else if (outageError !== undefined) {
+      const fix = "Make sure that the servers run, and run consul doctor at one of them. This agent's log has details.";
+      report.critical("api", `The agent reaches no leader, so some checks were not made: ${sanitizeLongText(outageError)}`, fix);
+    }
+
+    const [denial] = this.#denials.values();
+    if (denial !== undefined) {
+      const paths = formatNames([...this.#denials.keys()]);
+      report.warning("token", `The token may not read ${paths}: ${sanitizeText(denial)}`, tokenRequiredHint);
+    }
+
+    for (const [path, error] of this.#otherFailures) {
+      const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";
+      report.warning("api", `Cannot read ${sanitizeText(path)}: ${sanitizeText(error)}`, fix);
+    }
+  }
+
+  #sendOnce(path: string, query: QueryParameters = { stale: "" }): Promise<HttpClientResponse> {
+    const response = this.#responses.get(path) ?? this.send(path, query);
+    this.#responses.set(path, response);
+    return response;
+  }
+
   async #read(path: string, query: QueryParameters): Promise<unknown> {
     try {
-      const { status, headers, body } = await this.send(path, query);
+      const { status, headers, body } = await this.#sendOnce(path, query);
       if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
       // Autopilot answers with 429 and the usual body if a server is not healthy.
       if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) {
@@ -111,22 +171,18 @@ export class AgentReader {
         if (response !== null) return response;
       }
       if ((status === 404 || status === 501) && optionalPaths.includes(path)) return null;
-      // With ACLs this is a 403, because the agent cannot check the token.
-      if (text(body).includes(noKnownServersMessage)) {
-        const fix = "Make sure that the servers run. Check this agent's join addresses, gossip key and log.";
-        return void this.#report.critical("api", "The agent reaches no server, so most checks were not made.", fix);
-      }
-      if (status !== 403) throw new Error(`status ${status} ${text(body)}`);
-      this.#report.warning(
-        "token",
-        `The token may not read ${sanitizeText(path)}: ${sanitizeText(text(body))}`,
-        tokenRequiredHint,
-      );
+      this.#recordFailure(path, status, text(body));
     } catch (error) {
-      const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";
-      this.#report.warning("api", `Cannot read ${sanitizeText(path)}: ${sanitizeText(messageOf(error))}`, fix);
+      this.#otherFailures.set(path, messageOf(error));
     }
     return undefined;
+  }
+
+  #recordFailure(path: string, status: number, error: string): void {
+    // With ACLs, an outage has the status 403, too.
+    if (outageTexts.some((outage) => error.includes(outage))) this.#outageFailures.set(path, error);
+    else if (status === 403) this.#denials.set(path, error);
+    else this.#otherFailures.set(path, `status ${status} ${error}`);
   }
 }
 

@@ -3,7 +3,7 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { oneLine } from "../../../core/types/one-line.ts";
 
 interface Finding {
-  /** The name of the check, as `-skip` takes it, or "service", "token" or "api". */
+  /** The name of a check or the code of a warning, or "service", "token" or "api". */
   readonly Check: string;
   /** "critical" if something does not work now, or one more failure stops the cluster. */
   readonly Severity: "critical" | "warning";
@@ -22,18 +22,37 @@ export interface InstanceReport {
 }
 
 export class Report {
-  readonly findings: Finding[] = [];
-  /** The limits of this run, such as something that the agent does not report. */
+  /** What this run could not examine, although nothing has failed. The summary counts these. */
+  readonly unchecked: string[] = [];
+  /** Other remarks, such as that there is only one server. */
   readonly notes: string[] = [];
   instances: readonly InstanceReport[] | undefined;
+  readonly #agentWarnings: Finding[] = [];
+  readonly #checkFindings: Finding[] = [];
+
+  /** Critical findings come first. Within a severity, the agent's warnings do, in their order. */
+  get findings(): readonly Finding[] {
+    const byCheck = this.#checkFindings.toSorted((a, b) => a.Check.localeCompare(b.Check));
+    const all = [...this.#agentWarnings, ...byCheck];
+    return [...all.filter(isCritical), ...all.filter((finding) => !isCritical(finding))];
+  }
+
+  /** Whether a critical warning of the agent, or the check of the quorum, explains an outage. */
+  get explainsOutage(): boolean {
+    const quorumFindings = this.#checkFindings.filter(({ Check }) => Check === "quorum");
+    return [...this.#agentWarnings, ...quorumFindings].some(isCritical);
+  }
+
+  agentWarning(finding: Finding): void {
+    this.#agentWarnings.push(finding);
+  }
 
   critical(Check: string, Problem: string, Fix: string): void {
-    if (this.findings.some((finding) => finding.Problem === Problem)) return;
-    this.findings.push({ Check, Severity: "critical", Problem, Fix });
+    this.#checkFindings.push({ Check, Severity: "critical", Problem, Fix });
   }
 
   warning(Check: string, Problem: string, Fix: string): void {
-    this.findings.push({ Check, Severity: "warning", Problem, Fix });
+    this.#checkFindings.push({ Check, Severity: "warning", Problem, Fix });
   }
 
   /** A check throws if an answer has another shape than an agent's. */
@@ -45,11 +64,17 @@ export class Report {
   }
 }
 
+const isCritical = ({ Severity }: Finding): boolean => Severity === "critical";
+
 const textLengthMax = 200;
+const longTextLengthMax = 1500;
 const namesMax = 5;
 
 /** Makes a name or an output from the cluster fit for a terminal. */
 export const sanitizeText = (text: string): string => oneLine(text, textLengthMax);
+
+/** The same for a text that is useless if it is cut off, such as a cause or a remedy. */
+export const sanitizeLongText = (text: string): string => oneLine(text, longTextLengthMax);
 
 /** "a, b, c, d, e and 3 more" */
 export function formatNames(names: readonly string[]): string {
@@ -65,12 +90,12 @@ export function durationText(millis: number): string {
   return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`;
 }
 
-export function formatReport({ findings, notes, instances }: Report, format: "pretty" | "json"): string {
-  const Findings = findings.toSorted((a, b) => a.Severity.localeCompare(b.Severity) || a.Check.localeCompare(b.Check));
+export function formatReport({ findings: Findings, unchecked, notes, instances }: Report, format: "pretty" | "json"): string {
+  const Unchecked = unchecked.toSorted();
   const Notes = notes.toSorted();
   // JSON leaves these control characters as they are, and terminals obey them.
   const escaped = (json: string) => json.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
-  if (format === "json") return escaped(JSON.stringify({ Findings, Instances: instances, Notes }, null, 2));
+  if (format === "json") return escaped(JSON.stringify({ Findings, Instances: instances, Unchecked, Notes }, null, 2));
   const yesOrNo = (isReturned: boolean | null) => (isReturned === null ? "unknown" : isReturned ? "yes" : "no");
   const paragraphs = [
     (instances ?? []).flatMap(({ ID, Node, DNS, Passing, Reasons }) => [
@@ -78,8 +103,15 @@ export function formatReport({ findings, notes, instances }: Report, format: "pr
       ...Reasons.map((reason) => `  ${reason}`),
     ]),
     ...Findings.map(({ Check, Severity, Problem, Fix }) => [`${Severity.toUpperCase()} (${Check}): ${Problem}`, `  ${Fix}`]),
-    Notes.map((note) => `Note: ${note}`),
-    [Findings.length === 0 ? "No problems found." : `${Findings.length} problem${Findings.length === 1 ? "" : "s"} found.`],
+    [...Unchecked.map((item) => `Not checked: ${item}`), ...Notes.map((note) => `Note: ${note}`)],
+    [formatSummary(Findings.length, Unchecked.length)],
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
+}
+
+function formatSummary(problems: number, unchecked: number): string {
+  const count = (amount: number, noun: string): string => `${amount} ${noun}${amount === 1 ? "" : "s"}`;
+  const found = problems === 0 ? "No problems found" : `${count(problems, "problem")} found`;
+  if (unchecked === 0) return `${found}.`;
+  return `${found}, ${problems === 0 ? "but" : "and"} ${count(unchecked, "item")} could not be checked.`;
 }

@@ -1,20 +1,42 @@
 /** /v1/agent/warnings: the current problems of this agent. Consul lacks this route. */
+import { uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
+import type { AgentApi } from "../../../core/api/agent.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import type { Warning } from "../../../core/warnings/warnings.ts";
-import { agentRead } from "../access.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import { isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
+import { agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { Route } from "../extension.ts";
 import { isPretty } from "../query.ts";
-import { jsonReply } from "../reply.ts";
+import { type HttpReply, jsonReply } from "../reply.ts";
+import type { HttpRequest } from "../route.ts";
 
 export function agentWarningsRoute({ agent }: ApiContext): Route {
-  return {
-    path: "/v1/agent/warnings",
-    methods: ["GET"],
+  return { path: "/v1/agent/warnings", methods: ["GET"], needs: "inside", handle: (request) => listWarnings(agent, request) };
+}
+
+async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<HttpReply> {
+  const reply = (warnings: readonly Warning[], headers?: readonly string[]): HttpReply =>
+    jsonReply(jsonInInsertionOrder(warnings.map(warningFields)), isPretty(request, agent), 200, headers);
+
+  try {
     // The same permission shows these causes in the log, through /v1/agent/monitor.
-    needs: agentRead,
-    handle: (request) => jsonReply(jsonInInsertionOrder(agent.warnings.list().map(warningFields)), isPretty(request, agent)),
-  };
+    agent.acl.demand(await callerOf(agent, request), { ...agentRead, name: agent.config.nodeName });
+  } catch (error) {
+    if (!messageOf(error).startsWith(uncheckedTokenPrefix)) throw error;
+    return reply(withoutDetails(agent.warnings.list()), ["X-Consul-Results-Filtered-By-Acls", "true"]);
+  }
+  return reply(agent.warnings.list());
+}
+
+/**
+ * The problem that keeps an agent from its servers also keeps it from checking tokens. So that an
+ * operator can still learn of it, anyone then gets the fixed texts of the critical warnings.
+ */
+function withoutDetails(warnings: readonly Warning[]): readonly Warning[] {
+  const shown = warnings.filter(({ code, severity }) => severity === "critical" && !isPluginCode(code));
+  const byCode = new Map(shown.map((warning) => [warning.code, { ...warning, subject: "", cause: "" }]));
+  return [...byCode.values()];
 }
 
 export function warningFields({ code, severity, summary, subject, cause, remedy, since, consequences }: Warning) {

@@ -281,7 +281,7 @@ export const diagnosticsTopic: OperationGroup = {
     },
     "GET /v1/agent/warnings": {
       summary: "List the agent's warnings",
-      acl: toRead,
+      acl: `${toRead} While the agent cannot check tokens, anyone gets its own critical warnings, without subjects and causes.`,
       responses: { 200: jsonResponse(list(warning), "The current problems of this agent, the most important one first.") },
     },
     "GET /v1/agent/host": {

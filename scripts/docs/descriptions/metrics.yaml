@@ -9,6 +9,8 @@ The agent:
   checks.waiting: The health checks that are due, and wait because too many others are running.
   registrations.cannot_write: 1 while the agent's disk refuses a change of its services or checks that is
     in effect, and otherwise 0. A restart may undo such a change.
+  agent.warnings: The number of the agent's current warnings that have this `code` and `severity`. The series
+    exists only while there is such a warning. The troubleshooting guide explains each code.
   cache.hit: Reads that the agent's cache answered with an entry that it had.
   cache.miss: Reads for which the agent's cache had to fetch the answer.
   agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` is about the

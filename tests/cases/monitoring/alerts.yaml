@@ -23,6 +23,18 @@ tests:
           - exp_labels: { severity: warning, job: consul, instance: s3 }
             exp_annotations: { summary: "s3 uses other names for its gauges. Set telemetry.disable_hostname." }
 
+  - name: a warning that lasts is an alert with its own severity, and a short one is none
+    interval: 1m
+    input_series:
+      - { series: 'consul_agent_warnings{job="consul", instance="c1", code="servers-unreachable", severity="critical"}', values: "1x5" }
+      - { series: 'consul_agent_warnings{job="consul", instance="c2", code="no-leader", severity="critical"}', values: "1 stale" }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ConsulAgentWarning
+        exp_alerts:
+          - exp_labels: { severity: critical, job: consul, instance: c1, code: servers-unreachable }
+            exp_annotations: { summary: "c1 reports servers-unreachable. Run consul doctor there for the cause and the remedy." }
+
   - name: a change of the leader is no alert, but its loss is
     interval: 1m
     input_series:

@@ -1,0 +1,42 @@
+/** Turns the warnings of the agent into findings. They come first, because they name causes. */
+import { noLeader, serversUnreachable } from "../../../core/warnings/network.ts";
+import { isOrHides } from "../../../core/warnings/warnings.ts";
+import { type AgentReader, type WarningResponse, warningsPath } from "./reader.ts";
+import { type Report, sanitizeLongText, sanitizeText } from "./report.ts";
+
+export interface WarningFilter {
+  /** Codes that `-skip` names. */
+  readonly skipped: readonly string[];
+  readonly onlyCritical: boolean;
+}
+
+export async function reportWarnings(agent: AgentReader, report: Report, filter: WarningFilter): Promise<void> {
+  const warnings = await agent.read<WarningResponse[]>(warningsPath);
+  if (warnings === null) {
+    report.unchecked.push(
+      "The agent's own warnings, such as those about certificates, memory and disks. It does not report any.",
+    );
+  }
+
+  for (const warning of warnings ?? []) {
+    if (filter.onlyCritical && warning.Severity !== "critical") continue;
+    // To accept a problem is not to accept the others that it hides.
+    if (filter.skipped.includes(warning.Code) && warning.Consequences.length === 0) continue;
+    report.agentWarning({
+      Check: sanitizeText(warning.Code),
+      Severity: warning.Severity === "critical" ? "critical" : "warning",
+      Problem: sanitizeLongText(`${warning.Summary} ${warning.Cause}`),
+      Fix: sanitizeLongText(warning.Remedy),
+    });
+  }
+}
+
+/** Whether the agent knows why it cannot reach the servers. Its view of the cluster is then wrong. */
+export function isCutOff(warnings: readonly WarningResponse[]): boolean {
+  return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, serversUnreachable));
+}
+
+/** Whether the agent already reports that there is no leader, or the cause of that. */
+export function reportsNoLeader(warnings: readonly WarningResponse[]): boolean {
+  return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, noLeader));
+}
