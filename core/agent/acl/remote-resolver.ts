@@ -12,7 +12,7 @@
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import { unknownTokenError } from "../../acl/denial.ts";
+import { uncheckedTokenPrefix, unknownTokenError } from "../../acl/denial.ts";
 import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
@@ -175,7 +175,7 @@ export class RemoteResolver implements Resolver {
     if (isRetryElsewhereError(cause)) throw cause;
     if (mayBeOutage && downPolicy === "allow" && (await this.#availabilityAfter(cause)) === "down")
       return this.#callers.withoutRules("allow");
-    const message = `Permission denied: cannot check the token (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
+    const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }
 
