@@ -4,7 +4,7 @@
  * connections, and a call that backs off or waits for memory runs into its timeout.
  *
  * So each server is asked for a token that does not exist. That call takes the same path as a
- * lookup, but is made only once, and its reply is too small to wait for memory.
+ * lookup, but never backs off, and its reply is too small to wait for memory.
  */
 import { isUnknownTokenError } from "../../acl/denial.ts";
 import { ownTokenCall } from "../../endpoints/acl-resolve.ts";
@@ -34,9 +34,15 @@ export async function probeAvailability(
   options: AvailabilityOptions,
   addresses: readonly Address[],
 ): Promise<ServerAvailability> {
-  const results = await Promise.all(addresses.map((address) => probeServer(options, address)));
+  const results = await Promise.all(addresses.map((address) => checkServer(options, address)));
   if (results.includes("up")) return "up";
   return results.includes("unknown") ? "unknown" : "down";
+}
+
+/** A server that has just gone down ends the first probe, too, by the loss of its connection. */
+async function checkServer(options: AvailabilityOptions, address: Address): Promise<ServerAvailability> {
+  const first = await probeServer(options, address);
+  return first === "unknown" ? probeServer(options, address) : first;
 }
 
 async function probeServer({ client, clock, datacenter }: AvailabilityOptions, address: Address): Promise<ServerAvailability> {

@@ -2,9 +2,10 @@ import { probeAvailability } from "../../../../core/agent/client/availability.ts
 import { retryElsewhereMessage } from "../../../../core/limits/request-limit-errors.ts";
 import type { Address } from "../../../../core/ports/net.ts";
 import { errorFromText } from "../../../../core/rpc/client.ts";
+import { utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError, type ErrorCode } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { VirtualClock } from "../../../support/virtual-clock.ts";
+import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 interface Server {
   /** The outcome of the lookup. By default, it hangs. */
@@ -21,13 +22,16 @@ async function probe(...servers: readonly Server[]): Promise<string> {
     const outcome = method === "Status.Leader" ? leader : lookup;
     if (outcome === undefined) return new Promise<never>(() => {});
     if (outcome instanceof AgentError) throw outcome;
-    received[port] = 1;
-    return outcome;
+    received[port] = (received[port] as number) + 1;
+    return utf8(outcome);
   };
   const client = { call, bytesReceivedFrom: ({ port }: Address) => received[port] as number };
   const addresses = servers.map((_, port) => ({ host: "server", port }));
   const result = probeAvailability({ client, clock, datacenter: "dc1" }, addresses);
-  await clock.advance(5000);
+  for (let attempt = 0; attempt < 2; attempt++) {
+    await settle();
+    await clock.advance(5000);
+  }
   return result;
 }
 
