@@ -194,11 +194,12 @@ export class Reboot {
     const { node } = this.#options.node();
     const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, { consistency: "default", token: token() });
     const mayBeHidden = mayHideSessions || sessions.meta.isFiltered === true;
-    if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) {
+    const hasVisible = sessions.result.some(dependsOnNodeHealth);
+    if (!mayBeHidden && !hasVisible) {
       await this.#requireNoTakeover(sessions.meta);
       return true;
     }
-    if (!this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) return this.#resetHealth();
+    if (!this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) return this.#resetHealth({ hasVisible });
 
     if (this.#hasRebooted)
       logger.log(
@@ -212,7 +213,7 @@ export class Reboot {
    * Ends the sessions after a reboot, by replacing the check `serfHealth`. Throws while the node
    * belongs to another agent. False if the token is not allowed to.
    */
-  async #resetHealth(): Promise<boolean> {
+  async #resetHealth({ hasVisible }: { readonly hasVisible: boolean }): Promise<boolean> {
     const { logger, mayHideSessions } = this.#options;
     const { id, address } = this.#options.node();
     const known = await this.#readNode();
@@ -226,7 +227,7 @@ export class Reboot {
     const rejectReason = await this.#replace(check);
     if (rejectReason?.startsWith("Permission denied")) return false;
     if (rejectReason !== undefined) throw rejected(rejectReason);
-    logger.log("info", "ended any sessions of this node from before its machine's boot");
+    if (hasVisible || mayHideSessions) logger.log("info", "ended any sessions of this node from before its machine's boot");
     return true;
   }
 

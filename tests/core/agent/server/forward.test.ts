@@ -44,7 +44,7 @@ describe("LeaderForwarder", () => {
         isSuperseded: () => false,
       },
       currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
-      refusals: { log: (message) => void logged.push(message) },
+      refusals: { log: (message) => logged.push(message) > 0 },
     });
     const send = () =>
       forwarder.forward({
