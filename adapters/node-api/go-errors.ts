@@ -1,7 +1,8 @@
+import type { EpochMillis } from "../../core/types/ids.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 
 export const unknownAuthorityText = "x509: certificate signed by unknown authority";
-export const certificateExpiredText = "x509: certificate has expired or is not yet valid";
+const certificateExpiredText = "x509: certificate has expired or is not yet valid";
 
 /**
  * Go's texts for the platform's errors. They appear in the output of checks, on the command line
@@ -48,6 +49,13 @@ const texts: Readonly<Record<string, string>> = {
   ETIMEDOUT: "connection timed out",
   ETXTBSY: "text file busy",
 };
+
+/** Go's text for a certificate outside its validity. `limit` is NaN if the date is not known. */
+export function certificateValidityText(now: EpochMillis, side: "before" | "after", limit: EpochMillis): string {
+  const format = (time: EpochMillis): string => `${new Date(time).toISOString().slice(0, 19)}Z`;
+  const shown = Number.isNaN(limit) ? "the validity period of the certificate or its CA" : format(limit);
+  return `${certificateExpiredText}: current time ${format(now)} is ${side} ${shown}`;
+}
 
 /** The symbolic name of a system error, such as "ENOENT". Undefined for any other error. */
 export function errnoOf(error: unknown): string | undefined {

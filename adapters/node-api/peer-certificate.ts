@@ -14,7 +14,8 @@ const rsaBitsMin = 2048;
 
 const parse = (certificate: string | Uint8Array): X509Certificate => new (crypto().X509Certificate)(certificate);
 
-export const certificateInspection: Pick<Tls, "expiryOf" | "isPair" | "validateKeyUsage"> = {
+export const certificateInspection: Pick<Tls, "startOf" | "expiryOf" | "isPair" | "validateKeyUsage"> = {
+  startOf: (pem) => Date.parse(parse(pem).validFrom),
   expiryOf: (pem) => Date.parse(parse(pem).validTo),
   isPair({ certificatePem, keyPem }) {
     const key = crypto().createPrivateKey(keyPem);

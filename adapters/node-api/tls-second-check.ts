@@ -13,7 +13,7 @@ import { LruCache } from "../../core/limits/lru-cache.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import { deepEqual } from "../../core/types/same.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { certificateExpiredText, unknownAuthorityText } from "./go-errors.ts";
+import { certificateValidityText, unknownAuthorityText } from "./go-errors.ts";
 import { chainOf, findTrustPath, peerCertificateOf } from "./peer-certificate.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
@@ -30,8 +30,11 @@ export async function reverifyPeer(socket: TLSSocket, authorities: readonly stri
   const isResumed = socket.isSessionReused();
   const path = findTrustPath(chainOf(socket), authorities);
   if (path === undefined) throw new Error(unknownAuthorityText);
-  if (!path.every((link) => Date.parse(link.validFrom) <= now && now <= Date.parse(link.validTo)))
-    throw new Error(certificateExpiredText);
+  for (const link of path) {
+    const [start, end] = [Date.parse(link.validFrom), Date.parse(link.validTo)];
+    if (!(start <= now)) throw new Error(certificateValidityText(now, "before", start));
+    if (!(now <= end)) throw new Error(certificateValidityText(now, "after", end));
+  }
   const fresh = path.filter((link) => proven.get(hashOf(link)) === undefined);
   if (fresh.length === 0) return;
   if (isResumed) throw new Error("the resumed session has no verified certificate");

@@ -4,9 +4,9 @@ import { type Clock, pauseAwareClock } from "../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../core/ports/streams.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import type { Millis } from "../../core/types/ids.ts";
+import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
-import { goErrorText } from "./go-errors.ts";
+import { certificateValidityText, errnoOf, goErrorText } from "./go-errors.ts";
 import { certificateInspection, peerCertificateOf, unverifiedPeer } from "./peer-certificate.ts";
 import { grantedEnvironment } from "./permissions.ts";
 import { SocketStream } from "./socket-stream.ts";
@@ -87,7 +87,7 @@ export async function handshake(
       pauseAwareClock(clock),
       handshakeTimeoutOf(options),
       side === "client"
-        ? clientHandshake(dependencies, options, trusted)
+        ? clientHandshake(clock, dependencies, options, trusted)
         : serverHandshake(dependencies, options, handshakeTimeoutOf(options)),
       "i/o timeout",
     );
@@ -140,6 +140,7 @@ async function verifiedPeer(
 }
 
 function clientHandshake(
+  clock: Clock,
   dependencies: Duplex,
   options: ClientTlsOptions,
   trusted: TrustedCaLists | undefined,
@@ -158,10 +159,29 @@ function clientHandshake(
       ...(serverName === undefined || options.skipsNameCheck ? { checkServerIdentity: () => undefined } : {}),
     });
     socket.once("secureConnect", () => resolve(socket));
+    // A socket that has refused a certificate no longer shows it.
+    let shown: CertificateDates | undefined;
+    if (verifyPeer)
+      socket.prependOnceListener("secure", () => {
+        shown = socket.getPeerCertificate();
+      });
     // This listener stays, because an error after the refusal would have no other one.
-    socket.on("error", reject);
+    socket.on("error", (error) => reject(withValidityTimes(error, shown, clock.wall())));
     socket.once("close", () => reject(new Error("EOF")));
   });
+}
+
+type CertificateDates = { readonly valid_from?: string; readonly valid_to?: string };
+
+/** Adds the clock's time and the certificate's, because a wrong clock is a common cause. */
+function withValidityTimes(error: unknown, shown: CertificateDates | undefined, now: EpochMillis): unknown {
+  const code = errnoOf(error);
+  if (code !== "CERT_NOT_YET_VALID" && code !== "CERT_HAS_EXPIRED") return error;
+
+  const [start, end] = [Date.parse(shown?.valid_from ?? ""), Date.parse(shown?.valid_to ?? "")];
+  if (now < start) return new Error(certificateValidityText(now, "before", start));
+  if (now > end) return new Error(certificateValidityText(now, "after", end));
+  return new Error(certificateValidityText(now, code === "CERT_HAS_EXPIRED" ? "after" : "before", Number.NaN));
 }
 
 /**

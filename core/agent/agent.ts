@@ -22,6 +22,7 @@
  * this same file.
  */
 
+import { WarningGroup } from "../warnings/group.ts";
 import { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { type AclApi, disabledAclApi } from "../api/acl.ts";
@@ -141,6 +142,7 @@ export class Agent implements AgentApi {
   readonly #reboot: Reboot;
   readonly #coordinateSender: CoordinateSender;
   readonly #joins: ConfiguredJoins;
+  readonly #joinWarnings: WarningGroup;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   readonly #warningReporter: WarningReporter;
@@ -168,7 +170,7 @@ export class Agent implements AgentApi {
     this.#configureMetrics([]);
     this.nodeId = nodeId;
     this.cacheBudget = new CacheBudget(runtime);
-    this.tls = new AgentTls(runtime, config, logger);
+    this.tls = new AgentTls(runtime, config, logger, this.warnings);
     this.version = config.reportedVersion;
     this.hooks = createHooks((hook, error) => logger.log("error", "a hook listener failed", { hook, error: messageOf(error) }));
 
@@ -208,6 +210,7 @@ export class Agent implements AgentApi {
       node,
       cluster,
       store,
+      warnings: this.warnings,
     });
     this.#coordinateSender = new CoordinateSender({
       clock,
@@ -217,8 +220,10 @@ export class Agent implements AgentApi {
       tokens,
       cluster,
       store,
+      warnings: this.warnings,
     });
     this.#joins = this.#createJoins();
+    this.#joinWarnings = new WarningGroup(this.warnings);
     this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#emitMetrics() });
     const { sections } = config;
     this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
@@ -622,6 +627,8 @@ export class Agent implements AgentApi {
     this.tls.expiry.emitMetrics();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+    this.#role.updateWarnings();
+    this.#joinWarnings.set(this.#joins.problems());
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
   }

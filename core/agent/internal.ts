@@ -260,7 +260,9 @@ export {
   shuffle,
 } from "../ports/mod.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
-export { badRequest, rejected } from "../types/errors.ts";
+export { badRequest, isServerOutageError, rejected } from "../types/errors.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
+export { WarningGroup } from "../warnings/group.ts";
+export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";

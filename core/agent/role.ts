@@ -72,6 +72,8 @@ export interface Role {
   stop(): Promise<void>;
   /** Updates the gauges of the metrics. Called once a second. */
   emitMetrics(): void;
+  /** Raises and clears the warnings about gossip and the servers. Called once a second. */
+  updateWarnings(): void;
   /** The groups of `consul info` that only this role has. */
   stats(): Readonly<Record<string, StringMap>>;
 }

@@ -57,8 +57,10 @@ export async function exchangeHello(stream: ByteStream, reader: FrameReader, hel
   stream.write(Uint8Array.of(protocolByte));
   stream.write(encodeFrame(frameType.hello, encodeHello(hello)));
   const frame = await reader.read(helloBytesMax);
-  if (frame?.type === frameType.failure) throw decodeFailure(frame.body);
-  const response = frame?.type === frameType.hello ? decodeHello(frame.body) : undefined;
+  if (frame === undefined)
+    throw new AgentError("connection-closed", { message: "handshake failed: the peer closed the connection without a response" });
+  if (frame.type === frameType.failure) throw decodeFailure(frame.body);
+  const response = frame.type === frameType.hello ? decodeHello(frame.body) : undefined;
   if (response === undefined) throw rejected("handshake failed: the peer is not a Proconsul server");
   if (response.from !== hello.to) throw rejected(`the server at this address has a different node ID: ${response.from}`);
   return response;

@@ -60,6 +60,13 @@ export interface LinkOptions {
   readonly onReset: () => void;
 }
 
+export interface LinkFailure {
+  /** The error of the last attempt to connect. */
+  readonly error: unknown;
+  /** When the first of the attempts failed. */
+  readonly since: Millis;
+}
+
 interface PendingRequest {
   readonly frame: Bytes;
   readonly sentAt: Millis;
@@ -89,6 +96,7 @@ export class Link {
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
+  #failure: LinkFailure | undefined;
   /** The version of the streams' settings when the link last dialed. */
   #edition: number | undefined;
 
@@ -104,6 +112,11 @@ export class Link {
 
   get isOpen(): boolean {
     return this.#state === "open";
+  }
+
+  /** Undefined unless an attempt to connect has failed since the link was last open. */
+  get failure(): LinkFailure | undefined {
+    return this.#failure;
   }
 
   /** The `bootId` of the process at the other end. Undefined unless the link is open. */
@@ -247,6 +260,7 @@ export class Link {
   #open(stream: ByteStream): void {
     this.#state = "open";
     this.#complained = false;
+    this.#failure = undefined;
     this.#heardAt = this.#options.clock.monotonic();
     this.#openedAt = this.#heardAt;
     const outbox = new Outbox(stream, sendQueueBytesMax, this.#options.clock);
@@ -329,6 +343,7 @@ export class Link {
       this.#bootId = undefined;
       onGone();
     }
+    if (this.#state === "dialing") this.#failure = { error, since: this.#failure?.since ?? this.#options.clock.monotonic() };
     if (!this.#complained && this.#state === "dialing")
       logger.log("warn", "no connection to server", { id: to, address: formatAddress(this.#at), error: messageOf(error) });
     this.#complained = true;

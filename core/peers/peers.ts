@@ -38,7 +38,7 @@ import {
   type ServerSelfReport,
   sendQueueBytesMax,
 } from "./handshake.ts";
-import { type Link, pingInterval } from "./link.ts";
+import { type Link, type LinkFailure, pingInterval } from "./link.ts";
 import { type CandidateAddresses, PeerAddressSelector, type PeerSilence } from "./locator.ts";
 
 const greetingTimeout: Millis = 5000;
@@ -180,6 +180,16 @@ export class Peers {
 
   isConnected(peer: NodeId): boolean {
     return this.#link(peer)?.isOpen === true;
+  }
+
+  /** Like {@link Link.failure}. */
+  failureOf(peer: NodeId): LinkFailure | undefined {
+    return this.#link(peer)?.failure;
+  }
+
+  /** True if another server has a connection to this one. */
+  get hasCallers(): boolean {
+    return this.#callers.size > 0;
   }
 
   /** Sends a message, which may be lost. */

@@ -124,6 +124,8 @@ export interface SecureStream extends ByteStream {
  */
 export interface Tls {
   wrap(stream: ByteStream, side: TlsSide, options: TlsOptions): Promise<SecureStream>;
+  /** The wall time from which a certificate is valid. Throws if it cannot be read. */
+  startOf(certificatePem: string): EpochMillis;
   /** The wall time at which a certificate expires. Throws if it cannot be read. */
   expiryOf(certificatePem: string): EpochMillis;
   /** Whether the key is that of the first certificate. Throws if either is unreadable or weak. */

@@ -11,7 +11,7 @@ import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, type ErrorCode, messageOf } from "../types/errors.ts";
+import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";
@@ -47,12 +47,16 @@ export interface CallOptions {
 
 /** The maximum number of open sessions. No federation has this many servers. */
 const sessionsMax = 1024;
+/** Ends the calls on a connection that this side has given up. */
+const disconnected = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
 
 export class RpcClient {
   readonly #options: RpcClientOptions;
   readonly #sessions = new Map<string, Promise<Session>>();
   /** The sessions that are connected. A call to one of them need not wait. */
   readonly #open = new WeakMap<Promise<Session>, Session>();
+  /** By address, the connection failures since any server last responded. */
+  readonly #failures = new Map<string, AgentError>();
   #sequence = 0;
   #closed = false;
 
@@ -87,6 +91,7 @@ export class RpcClient {
       session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
     }
     const lane = take(session);
+    const receivedBefore = session.bytesReceived;
     lane.reader.onChunk = options.onReceived;
     const stop = (error: Error) => lane.stream.abort(error);
     const onCancel = () => stop(cancelled());
@@ -99,11 +104,13 @@ export class RpcClient {
     options.cancel?.addEventListener("abort", onCancel);
     try {
       const { error, body } = await this.#exchange(lane, method, args, (reader) => readBody(reader, () => timer?.cancel()));
+      if (this.#failures.size > 0) this.#failures.clear();
       if (endsStream(error)) void release(lane.stream);
       else session.giveBack(lane);
       if (error !== "") throw errorFromText(error);
       return body as Body;
     } catch (error) {
+      if (session.bytesReceived === receivedBefore) this.#onNoResponse(to, error, receivedBefore === 0);
       if (!(error instanceof Malformed)) throw error;
       throw new AgentError("connection-closed", { message: `rpc error making call: ${error.message}`, cause: error });
     } finally {
@@ -111,6 +118,14 @@ export class RpcClient {
       options.cancel?.removeEventListener("abort", onCancel);
       session.touch();
     }
+  }
+
+  /**
+   * Why the last connection to this server could not be opened, or brought no response. Undefined
+   * if any server has responded since. The message begins with {@link dialPrefix}.
+   */
+  failureOf(address: Address): AgentError | undefined {
+    return this.#failures.get(formatAddress(address));
   }
 
   /** How many bytes have arrived in the current sessions with a server. 0 without one. */
@@ -129,12 +144,11 @@ export class RpcClient {
    */
   disconnect(from?: Address): void {
     const prefix = from === undefined ? "" : `${formatAddress(from)} `;
-    const reason = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
     for (const [key, session] of this.#sessions) {
       if (!key.startsWith(prefix)) continue;
       this.#sessions.delete(key);
       session.then(
-        (open) => open.close(reason),
+        (open) => open.close(disconnected),
         () => {}, // the callers that were waiting for this connection have received the error
       );
     }
@@ -151,6 +165,22 @@ export class RpcClient {
         () => {},
       );
     }
+  }
+
+  /** A connection that ends after earlier responses says nothing about the next one. */
+  #onNoResponse(to: Address, cause: unknown, isNewConnection: boolean): void {
+    const server = `${dialPrefix}the server ${formatAddress(to)}`;
+    if (hasErrorCode(cause, "timeout")) this.#recordFailure(to, noResponseError(to));
+    else if (isNewConnection && !hasErrorCode(cause, "cancelled") && !hasErrorCode(cause, "closed") && cause !== disconnected) {
+      const reason = messageOf(cause).replace("rpc error making call: ", "");
+      const message = `${server} closed the connection without a response: ${reason}`;
+      this.#recordFailure(to, new AgentError("connection-closed", { message, cause }));
+    }
+  }
+
+  #recordFailure(to: Address, error: AgentError): void {
+    if (this.#failures.size >= sessionsMax) this.#failures.clear();
+    this.#failures.set(formatAddress(to), error);
   }
 
   async #exchange<Body>(
@@ -211,9 +241,16 @@ export class RpcClient {
       return new Session(mux, this.#options);
     } catch (error) {
       const code: ErrorCode = error instanceof AgentError ? error.code : "connection-refused";
-      throw new AgentError(code, { message: `rpc error getting client: failed to get conn: ${messageOf(error)}`, cause: error });
+      const failure = new AgentError(code, { message: `${dialPrefix}failed to get conn: ${messageOf(error)}`, cause: error });
+      this.#recordFailure(to, failure);
+      throw failure;
     }
   }
+}
+
+/** For a server that sends nothing, because it hangs or a firewall drops the packets. */
+export function noResponseError(server: Address): AgentError {
+  return new AgentError("timeout", { message: `${dialPrefix}the server ${formatAddress(server)} does not respond: i/o timeout` });
 }
 
 /**

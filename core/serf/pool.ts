@@ -1,5 +1,6 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
 
+import type { Reachability } from "../swim/swim.ts";
 import { parseSocketIp } from "../go/ip.ts";
 import { strconvFailure } from "../go/numbers.ts";
 import { formatMultiError } from "../go/text.ts";
@@ -113,6 +114,8 @@ export interface Pool {
   probeNow(name: string): void;
   /** False while other members are alive, and none has probed this one at its present address. */
   isAddressAccepted(): boolean;
+  /** Undefined before the start, and once this member leaves, because nobody probes it then. */
+  reachability(): Reachability | undefined;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
@@ -391,6 +394,10 @@ class GossipPool implements Pool {
 
   isAddressAccepted(): boolean {
     return this.#running().swim.wasProbed || this.#alive().size === 0;
+  }
+
+  reachability(): Reachability | undefined {
+    return this.#knownAtLeave === undefined ? this.#machine?.swim.reachability : undefined;
   }
 
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {

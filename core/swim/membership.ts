@@ -17,6 +17,7 @@
  * member is suspect.
  */
 
+import type { Address } from "../ports/net.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
 import { type Bytes, equalBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
@@ -68,7 +69,7 @@ export class Membership {
   #nextDeadline: Millis | undefined = Number.POSITIVE_INFINITY;
   #incarnation: Incarnation = 0;
   #leaving = false;
-  #isNameDisputed = false;
+  #nameHolder: Address | undefined;
   #wasProbed = false;
 
   constructor(options: MembershipOptions) {
@@ -85,7 +86,12 @@ export class Membership {
    * The holder of a name is probed about once in each interval, and a second claimant never.
    */
   get isNameDisputed(): boolean {
-    return this.#isNameDisputed;
+    return this.#nameHolder !== undefined;
+  }
+
+  /** The other address, while the name is disputed. */
+  get nameHolder(): Address | undefined {
+    return this.#nameHolder;
   }
 
   /** True once another member has probed this one, and so has accepted its address. */
@@ -96,7 +102,7 @@ export class Membership {
   /** Called when another member has probed this one. */
   probed(): void {
     this.#wasProbed = true;
-    this.#isNameDisputed = false;
+    this.#nameHolder = undefined;
   }
 
   get wakeAt(): Millis {
@@ -185,7 +191,7 @@ export class Membership {
           old_state: known.condition,
         },
       );
-      if (own) this.#isNameDisputed = true;
+      if (own) this.#nameHolder = { host: formatIp(alive.address) ?? "", port: alive.port };
       this.#delegate.conflicted(known, alive);
       return;
     }

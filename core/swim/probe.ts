@@ -32,6 +32,14 @@ const urgentMax = 16;
 /** Protocol versions from which members send nacks, and answer pings over streams. */
 const nackProtocol = 4;
 const streamPingProtocol = 3;
+/** The number of answered probes that are remembered. */
+const recentProbesMax = 16;
+
+export interface AnsweredProbe {
+  readonly target: string;
+  /** True if the ping over a stream was answered, but no datagram was. */
+  readonly isTcpOnly: boolean;
+}
 
 export interface StreamPing {
   readonly kind: "ping";
@@ -99,6 +107,8 @@ export class Probe {
    * one in the map expires first.
    */
   readonly #relays = new Map<number, Relay>();
+  readonly #recent: AnsweredProbe[] = [];
+  #sinceProbed = 0;
 
   constructor(options: ProbeOptions) {
     this.#options = options;
@@ -113,6 +123,21 @@ export class Probe {
     const running = this.#running === undefined ? this.#nextAt : Math.min(this.#running.timeoutAt, this.#running.deadline);
     const relay = this.#relays.values().next().value;
     return relay === undefined ? running : Math.min(running, relay.expiresAt);
+  }
+
+  /** The last probes that were answered, the oldest first. */
+  get recent(): readonly AnsweredProbe[] {
+    return this.#recent;
+  }
+
+  /** How many probes were answered since another member last probed this one. */
+  get sinceProbed(): number {
+    return this.#sinceProbed;
+  }
+
+  /** Called when another member has probed this one. */
+  probed(): void {
+    this.#sinceProbed = 0;
   }
 
   /** True while a probe waits for its answer. */
@@ -179,6 +204,7 @@ export class Probe {
       const roundTrip = Math.max(0, receivedAt - running.sentAt);
       this.#options.delegate.acked(running.target, roundTrip, ack.payload);
     }
+    this.#remember({ target: running.target.name, isTcpOnly: false });
     this.#succeed(now, running);
   }
 
@@ -213,6 +239,8 @@ export class Probe {
       // A member that is alone can suspect nobody wrongly, so it counts as healthy again after a
       // while.
       awareness.apply(-1);
+      this.#recent.length = 0;
+      this.#sinceProbed = 0;
       return;
     }
     this.#ping(now, { target, isUrgent: urgent !== undefined });
@@ -291,6 +319,11 @@ export class Probe {
     sendStreamPing({ kind: "ping", to, ping, timeout: running.deadline - now });
   }
 
+  #remember(probe: AnsweredProbe): void {
+    this.#sinceProbed++;
+    if (this.#recent.push(probe) > recentProbesMax) this.#recent.shift();
+  }
+
   #succeed(now: Millis, running: Running): void {
     this.#running = undefined;
     this.#options.delegate.measured?.("probe", now - running.sentAt);
@@ -306,8 +339,9 @@ export class Probe {
     if (running.stream === "reached") {
       delegate.log(
         "warn",
-        `memberlist: Was able to connect to ${running.target.name} but other probes failed, network may be misconfigured`,
+        `memberlist: Was able to connect to ${running.target.name} over TCP but UDP probes failed, network may be misconfigured`,
       );
+      this.#remember({ target: running.target.name, isTcpOnly: true });
       this.#succeed(now, running);
       return;
     }

@@ -31,7 +31,7 @@ import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
 import type { Ping, PushNodeState, PushPull, SwimMessage } from "./messages.ts";
-import { Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
+import { type AnsweredProbe, Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
 import { SharedMemberStates } from "./roster.ts";
 import { detectStall, type StallAdjustment } from "./stall.ts";
@@ -66,6 +66,16 @@ export interface OutgoingPacket {
   readonly parts: readonly Bytes[];
   /** True when the receiver is known to check checksums. */
   readonly checksum: boolean;
+}
+
+/** What a member knows about whether the others can reach it. */
+export interface Reachability {
+  /** Like {@link Membership.nameHolder}. */
+  readonly nameHolder: Address | undefined;
+  readonly wasProbed: boolean;
+  /** Like {@link Probe.sinceProbed}. */
+  readonly probesSinceProbed: number;
+  readonly recentProbes: readonly AnsweredProbe[];
 }
 
 /** A machine that speaks this protocol, as the driver sees it: SWIM alone, or Serf on top of it. */
@@ -213,6 +223,11 @@ export class SwimMachine implements GossipMachine {
     return this.#membership.isNameDisputed;
   }
 
+  get reachability(): Reachability {
+    const { nameHolder, wasProbed } = this.#membership;
+    return { nameHolder, wasProbed, probesSinceProbed: this.#probe.sinceProbed, recentProbes: this.#probe.recent };
+  }
+
   /**
    * Gossip is a reason to wake up only when there is news and somebody to tell. It is then due at
    * once, if the last round is long past.
@@ -274,8 +289,10 @@ export class SwimMachine implements GossipMachine {
 
   acceptPing(ping: Ping): boolean {
     const isMeant = ping.node === "" || ping.node === this.#config.name;
-    if (isMeant) this.#membership.probed();
-    return isMeant;
+    if (!isMeant) return false;
+    this.#membership.probed();
+    this.#probe.probed();
+    return true;
   }
 
   /** Sends a user message to one member, with nothing else in its packet. */

@@ -1,4 +1,7 @@
-/** Reports how long the certificates still live: as metrics, in the log and in `consul info`. */
+/** Reports how long the certificates still live: as metrics and warnings, and in `consul info`. */
+import { type Problem, WarningGroup } from "../warnings/group.ts";
+import { certificateExpired, certificateExpiring, certificateNotYetValid, httpsCertificateExpired } from "../warnings/network.ts";
+import type { WarningSink, WarningType } from "../warnings/warnings.ts";
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
@@ -8,11 +11,15 @@ import type { LoadedTlsConfig, PemWithExpiry } from "./files.ts";
 
 const hour: Millis = 3_600_000;
 const day: Millis = 24 * hour;
+const autoEncryptSource = "auto_encrypt";
 
 interface Lifetime {
   readonly name: "cert" | "https_cert" | "ca" | "https_ca";
   readonly source: string;
   readonly expiresAt: EpochMillis;
+  /** The period in which the certificate, or at least one of several CAs, is valid. */
+  readonly usableFrom: EpochMillis;
+  readonly usableUntil: EpochMillis;
   /** The log warns from this long before the end. */
   readonly notice: Millis;
 }
@@ -21,15 +28,18 @@ interface ExpiryPorts {
   readonly clock: Pick<Clock, "wall">;
   readonly logger: Pick<Logger, "log">;
   readonly metrics: Metrics;
+  readonly warnings: WarningSink;
 }
 
 export class ExpiryMonitor {
   readonly #ports: ExpiryPorts;
+  readonly #warnings: WarningGroup;
   #lifetimes: readonly Lifetime[] = [];
   readonly #quietUntil = new WeakMap<Lifetime, EpochMillis>();
 
   constructor(ports: ExpiryPorts) {
     this.#ports = ports;
+    this.#warnings = new WarningGroup(ports.warnings);
   }
 
   /** Follows these certificates from now on. Of several CAs, the first to expire counts. */
@@ -41,11 +51,13 @@ export class ExpiryMonitor {
       of: readonly (PemWithExpiry | undefined)[],
       before = certExpiryWarningWindow,
     ): void => {
-      const expiresAt = Math.min(...of.map((certificate) => certificate?.expiresAt ?? Infinity));
-      if (expiresAt < Infinity && !all.some((known) => known.source === source))
-        all.push({ name, source, expiresAt, notice: before });
+      const certificates = of.filter((certificate) => certificate !== undefined);
+      if (certificates.length === 0 || all.some((known) => known.source === source)) return;
+      const ends = certificates.map(({ expiresAt }) => expiresAt);
+      const usableFrom = Math.min(...certificates.map(({ startsAt }) => startsAt));
+      all.push({ name, source, expiresAt: Math.min(...ends), usableFrom, usableUntil: Math.max(...ends), notice: before });
     };
-    if (rpc.identity === undefined) add("cert", "auto_encrypt", [adopted], autoEncryptWarningWindow);
+    if (rpc.identity === undefined) add("cert", autoEncryptSource, [adopted], autoEncryptWarningWindow);
     else add("cert", config.rpc.certFile, [rpc.identity]);
     add("https_cert", config.https.certFile, [https.identity]);
     add("ca", config.rpc.caFile || config.rpc.caPath, rpc.authorities);
@@ -57,6 +69,7 @@ export class ExpiryMonitor {
   /** Sets the gauges, in seconds. Warns of each certificate once a day, and when it expires. */
   emitMetrics(): void {
     const { clock, logger, metrics } = this.#ports;
+    this.#warnings.set(this.#lifetimes.flatMap((lifetime) => problemOf(lifetime, clock.wall()) ?? []));
     for (const lifetime of this.#lifetimes) {
       const { name, source, expiresAt } = lifetime;
       const now = clock.wall();
@@ -78,9 +91,27 @@ export class ExpiryMonitor {
   }
 }
 
+function problemOf({ name, source, expiresAt, usableFrom, usableUntil, notice }: Lifetime, now: EpochMillis): Problem | undefined {
+  const what = source === autoEncryptSource ? "The certificate from auto_encrypt" : `A certificate in ${source}`;
+  const problem = (type: WarningType, state: string): Problem => ({ type, cause: `${what} ${state}`, subject: source });
+  const isOfRpc = name === "cert" || name === "ca";
+
+  if (now >= usableUntil) {
+    const state = `expired at ${formatTime(usableUntil)}, and this machine's clock shows ${formatTime(now)}`;
+    return problem(isOfRpc ? certificateExpired : httpsCertificateExpired, state);
+  }
+  if (now < usableFrom)
+    return problem(certificateNotYetValid, `is valid from ${formatTime(usableFrom)}, but this machine's clock shows ${formatTime(now)}`);
+  return expiresAt - now <= notice ? problem(certificateExpiring, `is valid until ${describe(expiresAt, now)}`) : undefined;
+}
+
+function formatTime(time: EpochMillis): string {
+  return `${formatLocalTimestamp(time, utc).slice(0, 19)}Z`;
+}
+
 /** "2027-12-25T06:47:10Z (in 364 days)" */
 function describe(expiresAt: EpochMillis, now: EpochMillis): string {
   const left = expiresAt - now;
   const span = left >= 2 * day ? `${Math.floor(left / day)} days` : `${Math.floor(left / hour)} h`;
-  return `${formatLocalTimestamp(expiresAt, utc).slice(0, 19)}Z (${left > 0 ? `in ${span}` : "expired"})`;
+  return `${formatTime(expiresAt)} (${left > 0 ? `in ${span}` : "expired"})`;
 }

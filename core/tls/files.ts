@@ -12,6 +12,7 @@ import type { EpochMillis } from "../types/ids.ts";
 
 export interface PemWithExpiry {
   readonly pem: string;
+  readonly startsAt: EpochMillis;
   readonly expiresAt: EpochMillis;
 }
 
@@ -83,7 +84,9 @@ export function parseChainWithKey(
 ): CertificateChainWithKey {
   const chain = certificatesIn(tls, pair.certificatePem);
   if (!tls.isPair(pair)) throw configError("tls: private key does not match public key");
-  return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
+  const startsAt = Math.max(...chain.map((link) => link.startsAt));
+  const expiresAt = Math.min(...chain.map((link) => link.expiresAt));
+  return { pem: pair.certificatePem, keyPem: pair.keyPem, startsAt, expiresAt };
 }
 
 async function loadProtocol(
@@ -120,7 +123,7 @@ function certificatesIn(tls: Tls, content: string): readonly PemWithExpiry[] {
   // A file that is half written would drop a CA, or a link of the chain.
   if (found.length < content.split("-----BEGIN CERTIFICATE-----").length - 1)
     throw configError("Couldn't parse PEM: a certificate in the file is cut off");
-  return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));
+  return found.map((pem) => ({ pem: `${pem}\n`, startsAt: tls.startOf(pem), expiresAt: tls.expiryOf(pem) }));
 }
 
 async function read(host: Host, path: string): Promise<string> {

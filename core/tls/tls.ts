@@ -9,6 +9,8 @@
  * Invariants: each handshake uses the newest policy. Files with an error replace nothing. A
  * connection that should use TLS never falls back to plain text.
  */
+import { certificateFilesUnusable, httpsCertificateMissing } from "../warnings/network.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import type { AgentConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
@@ -55,6 +57,7 @@ export class AgentTls {
   readonly #runtime: Runtime;
   readonly #config: AgentConfig;
   readonly #logger: Logger;
+  readonly #warnings: WarningSink;
   #sources: PolicySources;
   #policy: Policy;
   #edition = 0;
@@ -62,11 +65,12 @@ export class AgentTls {
   #unfollow: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(runtime: Runtime, config: AgentConfig, logger: Logger) {
+  constructor(runtime: Runtime, config: AgentConfig, logger: Logger, warnings: WarningSink) {
     this.#runtime = runtime;
     this.#config = config;
     this.#logger = logger.child("tls");
-    this.expiry = new ExpiryMonitor({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger });
+    this.expiry = new ExpiryMonitor({ clock: runtime.clock, metrics: runtime.metrics, logger: this.#logger, warnings });
+    this.#warnings = warnings;
     this.#sources = {
       loaded: { config: config.tls, rpc: noLoadedCertificates, https: noLoadedCertificates },
       adopted: undefined,
@@ -77,11 +81,7 @@ export class AgentTls {
 
   /** Must precede the first connection. Rejects with `config-invalid`. */
   async start(): Promise<void> {
-    const { tls, autoEncrypt, httpsAddrs, dnsTlsAddrs } = this.#config;
-    const loaded = await this.load(tls);
-    this.use(loaded);
-    if (httpsAddrs.length + dnsTlsAddrs.length > 0 && loaded.https.identity === undefined && !autoEncrypt.tls)
-      this.#logger.log("warn", "ports.https and ports.dns_tls refuse every client until cert_file and key_file are set");
+    this.use(await this.load(this.#config.tls));
   }
 
   /** Reads the files for {@link use}, and changes nothing. Rejects with `config-invalid`. */
@@ -93,7 +93,13 @@ export class AgentTls {
 
   /** Takes the files over, and reads them again whenever they change. */
   use(loaded: LoadedTlsConfig): void {
+    const { autoEncrypt, httpsAddrs, dnsTlsAddrs } = this.#config;
     this.#change({ loaded });
+    this.#warnings.clear(certificateFilesUnusable);
+    if (httpsAddrs.length + dnsTlsAddrs.length > 0 && loaded.https.identity === undefined && !autoEncrypt.tls)
+      this.#warnings.raise(httpsCertificateMissing, "cert_file and key_file are not set");
+    else this.#warnings.clear(httpsCertificateMissing);
+
     this.#unfollow?.();
     const paths = new Set([...pathsOf(loaded.config.rpc), ...pathsOf(loaded.config.https)]);
     if (paths.size > 0 && !this.#isStopped)
@@ -114,6 +120,11 @@ export class AgentTls {
   /** Accepts callers of these CAs too, though never as servers. Replaces the last list. */
   trustAlso(callerRoots: readonly string[]): void {
     this.#change({ callerRoots });
+  }
+
+  /** True if connections to servers use TLS. */
+  get isUsedOutgoing(): boolean {
+    return this.#policy.dialing.verifyPeer;
   }
 
   /** The CAs that vouch for servers, as PEM. */
@@ -195,11 +206,13 @@ export class AgentTls {
     const before = this.#sources.loaded;
     try {
       const loaded = await this.load(before.config);
+      this.#warnings.clear(certificateFilesUnusable);
       // A reload may have overtaken this reading.
       if (this.#sources.loaded !== before || deepEqual(loaded, before)) return;
       this.#change({ loaded });
       this.#logger.log("info", "Certificate files have changed, and are in use now");
     } catch (error) {
+      if (this.#sources.loaded === before) this.#warnings.raise(certificateFilesUnusable, messageOf(error));
       this.#logger.log("error", "Cannot use the changed certificate files; the old ones stay in use", {
         error: messageOf(error),
       });

@@ -1,11 +1,331 @@
-/** The types of warnings about gossip, TLS, tokens, and the connections to the servers. */
+/**
+ * The types of warnings about gossip, TLS, tokens, and the connections to the servers.
+ *
+ * A problem that may be the fault of one other agent has the severity "warning". The list reports it
+ * as critical when it has a critical consequence, such as `servers-unreachable`.
+ */
+import type { Millis } from "../types/ids.ts";
 import type { WarningType } from "./warnings.ts";
+
+/** For errors that no restart or election causes. */
+const misconfigurationDelay: Millis = 5000;
+/** Two rounds of an election with the default `raft_multiplier`. */
+const electionDelay: Millis = 20_000;
+/** Gossip in a large pool needs almost this long to report that a stopped server has failed. */
+const failureDetectionDelay: Millis = 30_000;
+
+// This agent's certificates.
+
+export const certificateExpired: WarningType = {
+  code: "certificate-expired",
+  severity: "critical",
+  summary: "The agent's certificate or CA has expired, so new TLS connections to and from other agents fail.",
+  remedy: "Replace the file with a new certificate; no restart is needed. If the date is wrong, correct this machine's clock.",
+  delay: 0,
+};
+
+export const httpsCertificateExpired: WarningType = {
+  code: "https-certificate-expired",
+  severity: "critical",
+  summary: "The certificate or CA of the HTTPS port has expired, so HTTPS connections fail.",
+  remedy: "Replace the file with a new certificate; no restart is needed.",
+  delay: 0,
+};
+
+export const certificateExpiring: WarningType = {
+  code: "certificate-expiring",
+  severity: "warning",
+  summary: "A certificate of this agent expires soon.",
+  remedy: "Replace the file with a new certificate; no restart is needed.",
+  delay: 0,
+};
+
+export const certificateNotYetValid: WarningType = {
+  code: "certificate-not-yet-valid",
+  severity: "warning",
+  summary: "A certificate is not valid yet according to this machine's clock, which is probably behind.",
+  remedy: "Synchronize the clocks of this machine and of the one that issued the certificate, for example with NTP.",
+  delay: misconfigurationDelay,
+};
+
+export const certificateFilesUnusable: WarningType = {
+  code: "certificate-files-unusable",
+  severity: "warning",
+  summary: "The changed certificate files cannot be used. The agent keeps the old certificates, but could not restart.",
+  remedy: "Fix the files that ca_file, cert_file and key_file name. The agent reads them again by itself.",
+};
+
+export const httpsCertificateMissing: WarningType = {
+  code: "https-certificate-missing",
+  severity: "warning",
+  summary: "The ports for HTTPS and for DNS over TLS refuse every client, because the agent has no certificate.",
+  remedy: "Set cert_file and key_file and run `consul reload`, or turn off ports.https and ports.dns_tls.",
+  delay: 0,
+};
+
+// TLS between this agent and a server.
+
+export const tlsUnknownCa: WarningType = {
+  code: "tls-unknown-ca",
+  severity: "warning",
+  summary: "A server's certificate is signed by a CA that this agent does not trust.",
+  remedy: "Put the cluster's current CA into this agent's ca_file, or give that server a certificate from the cluster's CA.",
+  delay: misconfigurationDelay,
+  causedBy: [certificateExpired],
+};
+
+export const tlsWrongName: WarningType = {
+  code: "tls-wrong-name",
+  severity: "warning",
+  summary: "A server's certificate lacks the name server.DATACENTER.DOMAIN.",
+  remedy:
+    "Give the server a certificate from `consul tls cert create -server -dc=DATACENTER`, and use the same `domain` on all agents.",
+  delay: misconfigurationDelay,
+};
+
+export const serverCertificateExpired: WarningType = {
+  code: "server-certificate-expired",
+  severity: "warning",
+  summary: "A server's certificate has expired according to this machine's clock.",
+  remedy: "Replace the certificate on that server; no restart is needed. If the date is wrong, correct this machine's clock.",
+  delay: misconfigurationDelay,
+  causedBy: [certificateExpired],
+};
+
+export const tlsMismatch: WarningType = {
+  code: "tls-mismatch",
+  severity: "warning",
+  summary: "A server closes each new connection, probably because only one side uses TLS.",
+  remedy: "Give all agents the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt.",
+  delay: misconfigurationDelay,
+};
+
+export const certificateRefused: WarningType = {
+  code: "certificate-refused",
+  severity: "warning",
+  summary: "A server refuses this agent's certificate, or requires one that the agent does not have.",
+  remedy: "Set cert_file and key_file to a certificate from the cluster's CA. A server needs one that was created with -server.",
+  delay: misconfigurationDelay,
+  causedBy: [certificateExpired, certificateNotYetValid],
+};
+
+export const autoEncryptDenied: WarningType = {
+  code: "auto-encrypt-denied",
+  severity: "warning",
+  summary: "The servers issue no certificate to this agent, because its agent token is missing, unknown or lacks node:write.",
+  remedy: "Create a token with `consul acl token create -node-identity=NODE:DATACENTER`, and set it as acl.tokens.agent.",
+  delay: misconfigurationDelay,
+};
+
+export const autoEncryptFailing: WarningType = {
+  code: "auto-encrypt-failing",
+  severity: "warning",
+  summary: "The agent cannot get a certificate from the servers with auto_encrypt.",
+  remedy: "Make sure that the servers have a leader, and that auto_encrypt.allow_tls is set on all of them.",
+};
+
+// Tokens.
+
+const setAgentToken =
+  "Create a token with `consul acl token create -node-identity=NODE:DATACENTER`, and set it with `consul acl set-agent-token agent SECRET`.";
+
+export const agentTokenMissing: WarningType = {
+  code: "agent-token-missing",
+  severity: "warning",
+  summary: "The agent has no agent token, so ACLs deny the updates of its node.",
+  remedy: setAgentToken,
+  delay: misconfigurationDelay,
+};
+
+export const agentTokenInvalid: WarningType = {
+  code: "agent-token-invalid",
+  severity: "critical",
+  summary: "The servers do not know this agent's token. It is mistyped, has expired or was deleted.",
+  remedy: setAgentToken,
+  delay: misconfigurationDelay,
+};
+
+export const agentTokenInsufficient: WarningType = {
+  code: "agent-token-insufficient",
+  severity: "warning",
+  summary: "The agent token lacks node:write for this node, so ACLs deny the updates of the node.",
+  remedy: setAgentToken,
+  delay: misconfigurationDelay,
+};
+
+export const registrationDenied: WarningType = {
+  code: "registration-denied",
+  severity: "critical",
+  summary: "ACLs deny the update of a service or check, so it is missing from the catalog or out of date.",
+  remedy: "Register it again with a token that may write it, such as one from `consul acl token create -service-identity=NAME`.",
+  delay: misconfigurationDelay,
+};
+
+// Joining and gossip.
+
+export const gossipKeyMismatch: WarningType = {
+  code: "gossip-key-mismatch",
+  severity: "critical",
+  summary: "The agent cannot join, because its gossip encryption key differs from the cluster's.",
+  remedy: "Set `encrypt` to the cluster's key, delete the files serf/*.keyring in the data directory, and restart the agent.",
+  delay: misconfigurationDelay,
+};
+
+export const wrongDatacenter: WarningType = {
+  code: "wrong-datacenter",
+  severity: "critical",
+  summary: "The agent cannot join, because the agents at its join addresses belong to another datacenter.",
+  remedy: "Correct `datacenter` or `retry_join`, and restart the agent. Servers join other datacenters with retry_join_wan.",
+  delay: misconfigurationDelay,
+};
+
+export const nodeIdConflict: WarningType = {
+  code: "node-id-conflict",
+  severity: "critical",
+  summary: "Another agent has the same node ID, probably because a data directory was copied.",
+  remedy: "Stop the copy, empty its data directory, remove node_id from its configuration, and start it again.",
+  delay: misconfigurationDelay,
+};
+
+export const nodeNameConflict: WarningType = {
+  code: "node-name-conflict",
+  severity: "critical",
+  summary: "Another running agent has the same node name, so the cluster ignores this one.",
+  remedy: "Give this agent a unique node_name, and restart it.",
+  delay: misconfigurationDelay,
+};
+
+export const discoveryFailing: WarningType = {
+  code: "discovery-failing",
+  severity: "warning",
+  summary: "An auto-join provider cannot find the addresses to join.",
+  remedy: "Check the provider's settings in retry_join, its credentials, and that this machine can reach its API.",
+  delay: 10_000,
+};
+
+export const joinFailing: WarningType = {
+  code: "join-failing",
+  severity: "warning",
+  summary: "The agent cannot join the cluster, because its join addresses do not resolve or do not answer.",
+  remedy: "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default).",
+  // Shorter than the delays of its consequences.
+  delay: 12_000,
+  causedBy: [discoveryFailing],
+};
+
+export const gossipUnreachable: WarningType = {
+  code: "gossip-unreachable",
+  severity: "critical",
+  summary: "Other agents cannot reach this agent at its advertise address, so they report it as failed.",
+  remedy:
+    "Set advertise_addr to an address that the others can reach, and open the gossip port (TCP and UDP 8301 by default) in the firewall.",
+  delay: 10_000,
+  causedBy: [nodeNameConflict, nodeIdConflict],
+};
+
+export const udpBlocked: WarningType = {
+  code: "udp-blocked",
+  severity: "warning",
+  summary: "Gossip reaches other agents over TCP but not over UDP, so this agent learns of changes late and misses events.",
+  remedy: "Allow UDP to and from the gossip port (8301 by default) in firewalls, security groups and container port mappings.",
+  delay: misconfigurationDelay,
+};
+
+export const udpPartlyBlocked: WarningType = {
+  code: "udp-partly-blocked",
+  severity: "warning",
+  summary: "Some members answer gossip over TCP but not over UDP.",
+  remedy: "Allow UDP between this agent and those members on the gossip port (by default 8301, and 8302 for the WAN pool).",
+  delay: 60_000,
+};
+
+// Other datacenters.
+
+export const wanJoinFailing: WarningType = {
+  code: "wan-join-failing",
+  severity: "warning",
+  summary: "The server cannot join the servers of other datacenters.",
+  remedy: "Check retry_join_wan, that all datacenters share the gossip key, and that TCP and UDP port 8302 are open between them.",
+  delay: failureDetectionDelay,
+};
+
+export const wanGossipUnreachable: WarningType = {
+  code: "wan-gossip-unreachable",
+  severity: "warning",
+  summary: "Other servers cannot reach this server at its WAN address.",
+  remedy: "Set advertise_addr_wan to an address that all servers can reach, and open TCP and UDP port 8302 in the firewall.",
+  delay: failureDetectionDelay,
+  causedBy: [gossipUnreachable],
+};
+
+export const datacenterUnreachable: WarningType = {
+  code: "datacenter-unreachable",
+  severity: "warning",
+  summary: "No server of another datacenter answers, so requests to that datacenter fail.",
+  remedy: "Make sure that its servers run, that they share this datacenter's CA, and that their server port (TCP 8300) is open.",
+  delay: failureDetectionDelay,
+};
+
+// The servers, as a client agent sees them.
+
+const tlsFailures = [tlsUnknownCa, tlsWrongName, serverCertificateExpired, tlsMismatch, certificateRefused];
+
+export const noKnownServers: WarningType = {
+  code: "no-known-servers",
+  severity: "critical",
+  summary: "The agent knows no running server, so its requests fail and its health data is out of date.",
+  remedy: "Start the servers, and list their addresses in retry_join or run `consul join ADDRESS`.",
+  causedBy: [gossipKeyMismatch, wrongDatacenter, nodeIdConflict, joinFailing],
+};
 
 export const serversUnreachable: WarningType = {
   code: "servers-unreachable",
   severity: "critical",
   summary: "The agent cannot connect to any server, so its requests fail and its health data is out of date.",
   remedy: "Make sure that the servers run, and that no firewall blocks their server port (TCP 8300 by default).",
+  causedBy: [noKnownServers, ...tlsFailures, autoEncryptDenied, autoEncryptFailing],
+};
+
+// The servers among themselves.
+
+export const serverPortUnreachable: WarningType = {
+  code: "server-port-unreachable",
+  severity: "warning",
+  summary: "This server connects to the other servers, but none of them connects to it.",
+  remedy: "Open this server's port (TCP 8300 by default) in the firewall, and check its advertise_addr and its certificate.",
+  causedBy: [gossipUnreachable, certificateExpired],
+};
+
+export const peerUnreachable: WarningType = {
+  code: "peer-unreachable",
+  severity: "warning",
+  summary: "This server cannot connect to another server that is running.",
+  remedy: "Make sure that no firewall blocks the server port (TCP 8300 by default) between the two, in either direction.",
+  delay: failureDetectionDelay,
+};
+
+export const leaderUnreachable: WarningType = {
+  code: "leader-unreachable",
+  severity: "critical",
+  summary: "This server hears from the leader but cannot connect to it, so its writes and consistent reads fail.",
+  remedy: "Make sure that no firewall blocks connections from this server to the leader's server port (TCP 8300 by default).",
+  causedBy: [...tlsFailures, nodeIdConflict],
+};
+
+export const bootstrapWaiting: WarningType = {
+  code: "bootstrap-waiting",
+  severity: "critical",
+  summary: "This server has no leader, because it still waits for other servers to bootstrap the cluster or to add it.",
+  remedy: "Start as many servers as bootstrap_expect says, with the same value on each, and join them with retry_join.",
+  delay: electionDelay,
+  causedBy: [gossipKeyMismatch, wrongDatacenter, joinFailing, serverPortUnreachable, peerUnreachable, ...tlsFailures],
+};
+
+export const voteRefused: WarningType = {
+  code: "vote-refused",
+  severity: "critical",
+  summary: "The cluster has no leader, because this server refuses to vote with a server that may be a copy or has lost data.",
+  remedy: "Start the missing servers. The cause and this server's log say what to do if they are gone for good.",
 };
 
 export const noLeader: WarningType = {
@@ -13,7 +333,16 @@ export const noLeader: WarningType = {
   severity: "critical",
   summary: "The cluster has no leader, so writes fail.",
   remedy: "Start the servers that are down. If a majority is lost for good, follow the guide to outage recovery.",
-  causedBy: [serversUnreachable],
+  delay: electionDelay,
+  causedBy: [serversUnreachable, bootstrapWaiting, voteRefused],
+};
+
+export const serverDown: WarningType = {
+  code: "server-down",
+  severity: "warning",
+  summary: "A server of the Raft configuration has been down for minutes, so the cluster tolerates fewer failures.",
+  remedy: "Start that server. If it is gone for good, run `consul force-leave NAME` and add a new one.",
+  delay: 300_000,
 };
 
 export const catalogSyncFailing: WarningType = {
@@ -21,5 +350,7 @@ export const catalogSyncFailing: WarningType = {
   severity: "critical",
   summary: "The agent cannot update its services and checks in the catalog, so its health data is out of date.",
   remedy: "Fix the error that the cause names. The agent keeps trying.",
-  causedBy: [serversUnreachable, noLeader],
+  // The longest time until the next attempt in a small cluster.
+  delay: 30_000,
+  causedBy: [serversUnreachable, noLeader, leaderUnreachable, agentTokenInvalid, nodeNameConflict],
 };

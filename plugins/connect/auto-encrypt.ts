@@ -9,7 +9,11 @@
  * which needs no certificate. So a client recovers even after its own has expired.
  */
 import {
+  autoEncryptDenied,
+  autoEncryptFailing,
   type Call,
+  WarningGroup,
+  isServerOutageError,
   type Certificates,
   type ClientContext,
   dialPrerequisites,
@@ -32,6 +36,8 @@ import {
   pause,
   randomBetween,
   type StoreApi,
+  hasErrorCode,
+  type WarningSink,
 } from "../../core/plugin/mod.ts";
 import { leafSubjectNames, placeholderTrustDomain } from "./ca/names.ts";
 import { type AutoEncryptResponse, autoEncryptSignCall } from "./ca/rpc.ts";
@@ -49,6 +55,7 @@ interface AutoEncryptOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly warnings: WarningSink;
   readonly certificates: Certificates;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName" | "autoEncrypt">;
   readonly tls: ClientContext["tls"];
@@ -72,10 +79,12 @@ export class AutoEncrypt {
   readonly #stopping = new CancelSource();
   /** Aborted at the first certificate, and at the end. */
   readonly #waiting = new CancelSource();
+  readonly #warnings: WarningGroup;
   #lastError = "no server has answered";
 
   constructor(options: AutoEncryptOptions) {
     this.#options = options;
+    this.#warnings = new WarningGroup(options.warnings);
   }
 
   /** Resolves when there is a certificate. Rejects with the reason if there is none in time. */
@@ -103,6 +112,7 @@ export class AutoEncrypt {
         if (this.#stopping.aborted) return;
         this.#lastError = messageOf(error);
         logger.log("error", "AutoEncrypt.Sign RPC failed", { addr: formatAddress(server), error: this.#lastError });
+        this.#warnAbout(error, server);
         const delay = backoff.next();
         await pause(clock, randomBetween(random, delay / 2, delay), this.#stopping);
       }
@@ -112,6 +122,14 @@ export class AutoEncrypt {
   stop(): void {
     this.#stopping.abort();
     this.#waiting.abort();
+  }
+
+  /** A failed connection is reported with those of other calls, together with its own remedy. */
+  #warnAbout(error: unknown, server: Address): void {
+    const isConnectionFailure = isServerOutageError(error) && !hasErrorCode(error, "no-leader");
+    const type = hasErrorCode(error, "permission-denied") ? autoEncryptDenied : autoEncryptFailing;
+    const cause = `The request to the server ${formatAddress(server)} failed: ${messageOf(error)}`;
+    if (!isConnectionFailure) this.#warnings.set([{ type, cause }]);
   }
 
   async #enroll(server: Address): Promise<Held> {
@@ -127,6 +145,7 @@ export class AutoEncrypt {
     tls.adopt({ cert, key: keys.privateKey, roots: manualRoots, verifyServerHostname });
     tls.trustAlso(roots.roots.map((root) => root.cert));
     logger.log("info", this.#waiting.aborted ? "renewed the certificate" : "automatically upgraded to TLS");
+    this.#warnings.set([]);
     this.#waiting.abort();
     onAdopted();
     const delay = renewalDelay(validity, random);
@@ -158,6 +177,7 @@ export function setUpAutoEncrypt(context: InternalContext<unknown>, client: Clie
     certificates,
     config: agent.config,
     tls: client.tls,
+    warnings: agent.warnings,
     random: random.fork("auto-encrypt"),
     logger: runtime.logger.child("agent").child("auto_encrypt"),
     servers: () => client.servers(),

@@ -1,4 +1,5 @@
 /** The store of our client agent, with a real Consul server. */
+import { noWarnings } from "../../core/warnings/warnings.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -291,6 +292,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     const { store } = servers;
     const state = new LocalState({ wall: () => 0 });
     const sync = new AntiEntropy({
+      warnings: noWarnings,
       tokens: { get: () => "" },
       ...ports,
       state,

@@ -1,4 +1,5 @@
 /** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
+import { noWarnings } from "../../core/warnings/warnings.ts";
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { devNull, tmpdir } from "node:os";
@@ -204,7 +205,7 @@ describe("an agent that calls a server", () => {
       const { start, folder, files } = given;
       const reaches = async (server: AgentHandle, key: string): Promise<boolean> => {
         const fragments = [JSON.stringify({ ca_file: files.ca_file, [key]: true, data_dir: folder, bind_addr: "127.0.0.1" })];
-        const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger);
+        const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger, noWarnings);
         await tls.start();
         tls.trustAlso([mesh.ca]);
         const streams = tls.secured(runtime.streams, { datacenter: "dc1" });

@@ -269,6 +269,8 @@ describe("a partition", () => {
     "a client agent that is cut off with the leader": ({ client, leader }) => [client, leader],
   };
   for (const [holder, sideOf] of Object.entries(sides)) {
+    // A client agent that reaches no server cannot know whether there is a leader.
+    const error = holder === "a client agent that is cut off" ? /i\/o timeout/ : /No cluster leader/;
     simulated(
       `the watch of a lock at ${holder} fails before another program can get the lock`,
       async (cluster) => {
@@ -276,7 +278,7 @@ describe("a partition", () => {
         const { outcomes } = await startWatches(cluster.world, side[0].agent);
         isolate(cluster.world, ...side);
         const ofKeys = outcomes.then((all) => all.filter(({ watch }) => /default|consistent/.test(watch)));
-        await assertOutcomes(ofKeys, /No cluster leader/, cluster.world.now + lockMovesAfter - second);
+        await assertOutcomes(ofKeys, error, cluster.world.now + lockMovesAfter - second);
       },
       5,
     );
@@ -291,12 +293,12 @@ describe("a partition", () => {
         const waiting = watch(agent, await watch(agent, 0));
         await sleep(world, second + (world.random.uint32() % (5 * second)));
         isolate(world, ...side);
-        await assert.rejects(waiting, /No cluster leader/);
+        await assert.rejects(waiting, error);
         // Consul's Go library pauses for two seconds, and then reads without an index.
         for (let retry = 1; retry <= 10; retry++) {
           await sleep(world, 2 * second);
           const begun = world.now;
-          await assert.rejects(watch(agent, 0), /No cluster leader|No known Consul servers/);
+          await assert.rejects(watch(agent, 0), new RegExp(`${error.source}|No known Consul servers`));
           assert.ok(world.now - begun < second, `retry ${retry} took ${world.now - begun} ms`);
         }
         isolate(world);

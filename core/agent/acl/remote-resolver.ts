@@ -38,6 +38,8 @@ const watchPeriod: Millis = 1000;
 export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
+  /** Returns why no server can be reached, if that is known. It explains a lookup that times out. */
+  readonly outageCause?: () => AgentError | undefined;
 }
 
 interface Entry {
@@ -170,7 +172,8 @@ export class RemoteResolver implements Resolver {
     // The token may well be valid, so its owner must be told to try again.
     if (isRetryElsewhereError(cause)) throw cause;
     if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
-    const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
+    const knownCause = code === "timeout" ? this.#options.outageCause?.() : undefined;
+    const message = `${uncheckedTokenPrefix} (${messageOf(knownCause ?? cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }
 

@@ -194,6 +194,17 @@ export class Bootstrap {
     return this.#record.enrollment?.attempt.servers ?? [];
   }
 
+  /** Says what a server without a log is waiting for. */
+  get waitReason(): string {
+    const { config, members } = this.#options;
+    if (!this.#mayBootstrap) return "This server does not bootstrap a cluster itself, and no leader has added it";
+
+    const decision = this.#decide();
+    if (decision.kind === "wait" && decision.error !== undefined) return `${decision.error.member}: ${decision.error.message}`;
+    const names = potentialVoters(members.members("lan"), config.datacenter).map(({ name }) => name);
+    return `bootstrap_expect is ${config.bootstrapExpect}, and these servers are alive: ${names.sort().join(", ")}`;
+  }
+
   /** Decides what to do next. Call it when members have changed. */
   look(): void {
     if (this.#state !== "running" || this.#isExchanging) return;

@@ -14,6 +14,9 @@
  * A write that was sent to a silent server cannot be repeated, and hangs until gossip reports the
  * failure. So a write pings its server first, unless that has responded a moment ago.
  *
+ * The last error names the real cause. It is `No cluster leader` only if a server responds that has
+ * no leader, and otherwise the reason why the connection fails.
+ *
  * Consul 1.8 does the same in agent/consul/client.go, but gives up at once if it cannot reach a
  * server.
  */
@@ -27,7 +30,7 @@ import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request
 import { type ArrivingResponse, ResponseBudget } from "../../limits/response-budget.ts";
 import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
-import type { RpcClient } from "../../rpc/client.ts";
+import { noResponseError, type RpcClient } from "../../rpc/client.ts";
 import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import {
@@ -159,6 +162,8 @@ export class ServerCalls {
     let deadline: Millis | undefined;
     /** Counts refusals in a row. */
     let rejections = 0;
+    /** A server has said that it knows no leader. That explains more than a stopped server does. */
+    let noLeaderError: AgentError | undefined;
     for (let attempt = 1; ; attempt++) {
       const sentAt = clock.monotonic();
       const server = call.prefersLeader && attempt === 1 ? servers.chooseForWrite() : servers.first();
@@ -190,7 +195,7 @@ export class ServerCalls {
         read?.release();
         if (error === noRoom) throw error;
         responses.release(response);
-        const failure = pingFailure ?? explainOutcome(read, server) ?? explain(error);
+        const failure = pingFailure ?? explainOutcome(read, server, client) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
@@ -200,7 +205,7 @@ export class ServerCalls {
         }
         const addr = formatAddress(server.address);
         logger.log("error", "RPC failed to server", { method, server: addr, error: loggedError(method, failure.error) });
-        if (needsLeader && read?.outcome === "failed") monitor.onOutage();
+        if (needsLeader && read?.outcome !== undefined && read.outcome !== "moved") monitor.onOutage();
         if (failure.kind === "response") throw failure.error;
         this.#options.metrics?.counter("client.rpc.failed", { server: server.name }).add(1);
         servers.failed(server);
@@ -213,7 +218,9 @@ export class ServerCalls {
         if (rejectReason !== undefined && rejections >= known) throw (servers.size === 0 && rejectReason()) || failure.error;
         const again = failure.kind === "undone" || (isRead && failure.kind === "lost");
         if (needsLeader && isRead && now >= deadline) monitor.onOutage();
-        if (!again || attempt >= attemptsMax || now >= deadline) throw failure.error;
+        if (!again) throw failure.error;
+        if (failure.error.code === "no-leader") noLeaderError = failure.error;
+        if (attempt >= attemptsMax || now >= deadline) throw noLeaderError ?? client.failureOf(server.address) ?? failure.error;
         // Waiting is only worth while when all servers were tried.
         if (attempt >= servers.size) await this.#pause(randomBetween(random, 0, holdTimeout() * pauseShare), cancel);
       }
@@ -234,7 +241,7 @@ export class ServerCalls {
     const read = monitor.add(server, { needsLeader: true, isBlocking: true, begun: clock.monotonic(), cancel });
     const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
     const ended = client.receive(server.address, method, args, readAll, { cancel: read.cancel }).catch((error: unknown) => {
-      throw explainOutcome(read, server)?.error ?? error;
+      throw explainOutcome(read, server, client)?.error ?? error;
     });
     return { server: server.name, ended: ended.finally(read.release) };
   }
@@ -263,7 +270,7 @@ export class ServerCalls {
       servers.markResponsive(server);
       return undefined;
     } catch (error) {
-      const failure = explainOutcome(read, server) ?? explain(error);
+      const failure = explainOutcome(read, server, client) ?? explain(error);
       // The write has not been sent, so another server can get it.
       if (failure.kind === "lost") return { kind: "undone", error: failure.error };
       // A server that is behind refuses pings, but still passes writes on to its leader.
@@ -329,9 +336,12 @@ interface Failure {
 const callPrefix = "rpc error making call: ";
 
 /** Undefined unless the monitor has ended the read. */
-function explainOutcome(read: MonitoredRead | undefined, { name }: KnownServer): Failure | undefined {
+function explainOutcome(read: MonitoredRead | undefined, { name, address }: KnownServer, client: RpcClient): Failure | undefined {
   if (read?.outcome === undefined) return undefined;
-  if (read.outcome === "failed") return { kind: "response", error: prefixed(noLeader()) };
+  if (read.outcome !== "moved") {
+    const otherwise = read.outcome === "no-leader" ? prefixed(noLeader()) : noResponseError(address);
+    return { kind: "response", error: client.failureOf(address) ?? otherwise };
+  }
   const message = `${callPrefix}the server ${name} is behind or does not answer`;
   return { kind: "lost", error: new AgentError("connection-closed", { message }) };
 }

@@ -6,6 +6,8 @@
  *   ClientCluster: LAN gossip ──alive servers──► ClientRpcStack
  */
 
+import { GossipWarnings } from "../members/gossip-warnings.ts";
+import { ServerWarnings } from "./server-warnings.ts";
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
@@ -51,6 +53,8 @@ export class Client implements Role {
   readonly #members: Members;
   readonly #servers: ClientRpcStack;
   readonly #cluster: ClientCluster;
+  readonly #gossipWarnings: GossipWarnings;
+  readonly #serverWarnings: ServerWarnings;
 
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig, cacheBudget } = options;
@@ -86,8 +90,9 @@ export class Client implements Role {
     this.#members = members;
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
+    const outageCause = () => servers.connectionFailures()[0]?.error;
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, cacheBudget }), options.denials)
+      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, outageCause, cacheBudget }), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };
@@ -113,6 +118,15 @@ export class Client implements Role {
     const transfer = () => options.extensions(leadershipTransfers)[0];
     this.#cluster = new ClientCluster({ clock, config, logger, members, servers, transfer });
     this.cluster = this.#cluster.api;
+    this.#gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings: options.warnings, members });
+    this.#serverWarnings = new ServerWarnings({
+      warnings: options.warnings,
+      datacenter: config.datacenter,
+      tls: options.tls,
+      servers,
+      cluster: this.#cluster,
+      onReconnected: options.onFullSyncNeeded,
+    });
   }
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
@@ -154,6 +168,11 @@ export class Client implements Role {
 
   emitMetrics(): void {
     this.#members.emitMetrics();
+  }
+
+  updateWarnings(): void {
+    this.#gossipWarnings.update();
+    this.#serverWarnings.update();
   }
 
   stats(): Readonly<Record<string, StringMap>> {

@@ -60,6 +60,7 @@ export class ClientCluster {
   #hasOnlyProconsulServers = false;
   #mayHaveAcls = true;
   #leader = "";
+  #isLeaderless = false;
   #peers: readonly string[] = [];
   #datacenters: readonly string[];
   #timer: Timer | undefined;
@@ -124,6 +125,11 @@ export class ClientCluster {
     return this.#serverCount;
   }
 
+  /** True if the last server that was asked has answered that it knows no leader. */
+  get isLeaderless(): boolean {
+    return this.#isLeaderless;
+  }
+
   /** False while a server of Consul is alive. It would log each call of a method that it lacks. */
   get hasOnlyProconsulServers(): boolean {
     return this.#hasOnlyProconsulServers;
@@ -180,10 +186,14 @@ export class ClientCluster {
     if (this.#options.servers.size > 0) {
       try {
         this.#setLeader(await store.call(leaderCall));
+        this.#isLeaderless = this.#leader === "";
+        // That server may be cut off from the others.
+        if (this.#isLeaderless) this.#options.servers.checkServers();
         this.#peers = await store.call(peersCall);
         this.#datacenters = await store.call(datacentersCall);
       } catch (error) {
         this.#setLeader("");
+        this.#isLeaderless = false;
         if (!this.#stopped)
           this.#options.logger.log("debug", "failed to get the cluster status from the servers", { error: messageOf(error) });
       }

@@ -32,8 +32,11 @@ export interface ServerMonitorOptions {
 export interface MonitoredRead {
   /** Aborted with the caller's `cancel`, and when the monitor ends the attempt. */
   readonly cancel: Cancel;
-  /** Set if the monitor has ended it: another server is better, or none can answer. */
-  readonly outcome: "moved" | "failed" | undefined;
+  /**
+   * Set if the monitor has ended it. "moved" means that another server is better, "no-leader" that
+   * servers respond but none is current, and "unreachable" that none responds.
+   */
+  readonly outcome: "moved" | "no-leader" | "unreachable" | undefined;
   /** Called when the reply is handed on as a stream. It waits no longer, and cannot move. */
   onStreaming(): void;
   /** Must be called when the attempt has ended. */
@@ -68,6 +71,8 @@ export class ServerMonitor {
   #probesAll = false;
   /** True from {@link onOutage} until a server is current. */
   #isOutage = false;
+  /** How reads end that no server can answer, according to the last check of all servers. */
+  #failure: "no-leader" | "unreachable" = "no-leader";
   #isActive = false;
   #isStopped = false;
   #timer: Timer | undefined;
@@ -82,7 +87,7 @@ export class ServerMonitor {
     const unlink = abortWith(parent, cancel);
     const timer =
       failsFast && this.#isOutage
-        ? clock.after(Math.max(0, begun + outageHoldTimeout - clock.monotonic()), () => this.#isOutage && end(read, "failed"))
+        ? clock.after(Math.max(0, begun + outageHoldTimeout - clock.monotonic()), () => this.#isOutage && end(read, this.#failure))
         : undefined;
     const onStreaming = (): void => {
       this.#reads.delete(read);
@@ -173,10 +178,11 @@ export class ServerMonitor {
   #endReads(ages: Ages, isOverdue: boolean): void {
     const { clock, holdTimeout } = this.#options;
     const best = Math.max(...[...ages.values()].map(rankOf));
+    this.#failure = best > ranks.silent ? "no-leader" : "unreachable";
     const heldSince = clock.monotonic() - holdTimeout();
     for (const read of [...this.#reads]) {
       const hasNoServer = best === ranks.silent || (best === ranks.behind && read.needsLeader);
-      if (isOverdue && hasNoServer && read.begun <= heldSince) end(read, "failed");
+      if (isOverdue && hasNoServer && read.begun <= heldSince) end(read, this.#failure);
       else if (ages.has(read.server) && rankOf(ages.get(read.server)) < best) end(read, "moved");
     }
   }

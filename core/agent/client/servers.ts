@@ -8,10 +8,10 @@ import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
 import type { ResponseBudget } from "../../limits/response-budget.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
-import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
+import { type ByteStream, type Clock, formatAddress, type Logger, type Metrics, type Random, type Streams } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
+import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
@@ -35,6 +35,12 @@ export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesVie
   readonly rejectReason?: () => AgentError | undefined;
   /** Called when the last server was removed. */
   readonly onEmpty?: () => void;
+}
+
+export interface ConnectionFailure {
+  readonly error: AgentError;
+  /** Names the server, its address and the reason. */
+  readonly description: string;
 }
 
 const pingTimeout: Millis = 5000;
@@ -182,6 +188,23 @@ export class ClientRpcStack {
     return this.#servers.offline;
   }
 
+  /** Why each server cannot be reached. Empty unless all have failed since the last response. */
+  connectionFailures(): readonly ConnectionFailure[] {
+    const failures: ConnectionFailure[] = [];
+    for (const server of this.#servers.all().slice(0, candidatesMax)) {
+      const error = this.#client.failureOf(server.address);
+      if (error === undefined) return [];
+      failures.push({ error, description: describeFailure(server, error) });
+    }
+    // The order of the list changes with each failure.
+    return failures.sort((left, right) => (left.description < right.description ? -1 : 1));
+  }
+
+  /** Asks all servers soon how current they are, and lets later calls go to the best one. */
+  checkServers(): void {
+    this.#monitor.suspect();
+  }
+
   /** Called when gossip reports that a server is back. */
   revived(): void {
     this.#servers.revived();
@@ -221,4 +244,9 @@ export class ClientRpcStack {
     this.#servers.stop();
     await this.#client.close();
   }
+}
+
+function describeFailure(server: KnownServer, error: AgentError): string {
+  const reason = error.message.replace(dialPrefix, "").replace("failed to get conn: ", "");
+  return `no connection to the server ${server.name} at ${formatAddress(server.address)}: ${reason}`;
 }

@@ -19,6 +19,9 @@
  *
  * A request that has changed something waits in `sent` until the catalog has it (sync-waiters.ts).
  */
+import { isUnknownTokenError } from "../../acl/denial.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { SyncWarnings } from "./sync-warnings.ts";
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import { catalogSyncTokenOf, type LocalCheck, type LocalService } from "../../api/local.ts";
@@ -86,6 +89,7 @@ export interface AntiEntropyOptions {
   readonly cluster: Pick<ClusterApi, "members">;
   readonly store: Pick<StoreApi, "read" | "write">;
   readonly tokens: Pick<AgentTokensApi, "get">;
+  readonly warnings: WarningSink;
 }
 
 /** The catalog's records of this node. */
@@ -105,6 +109,7 @@ export class AntiEntropy {
   readonly #options: AntiEntropyOptions;
   readonly #state: LocalState;
   readonly #waiters: SyncWaiters;
+  readonly #warnings: SyncWarnings;
   readonly #owners = new RowOwners();
   /** The read with which this round has brought `#owners` up to date. */
   #ownersRead: Promise<unknown> | undefined;
@@ -133,6 +138,7 @@ export class AntiEntropy {
   constructor(options: AntiEntropyOptions) {
     this.#options = options;
     this.#state = options.state;
+    this.#warnings = new SyncWarnings(options.warnings, options.state);
     this.#waiters = new SyncWaiters(options.clock, (key) => options.state.isUnsent(key));
     this.#waiters.isOutage = true;
   }
@@ -230,12 +236,16 @@ export class AntiEntropy {
         if (full) await this.#compare();
         await this.#push();
         this.#waiters.release(0);
+        this.#warnings.onSyncSucceeded();
       } catch (error) {
         // The end of a pause asks for a full sync, which includes what is left of this one.
         if (error === interrupted) continue;
         if (!isRejection(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
         this.#waiters.release(latest);
         this.#armEvery(retryInterval);
+        // Denied writes do not throw. Reads are denied only if the agent token is unknown.
+        if (isUnknownTokenError(error)) this.#warnings.onNodeDenied(this.#tokenOf(undefined), messageOf(error));
+        this.#warnings.onSyncFailed(messageOf(error));
         const silent = error instanceof AgentError && error.code === "closed";
         if (!silent)
           this.#options.logger
@@ -279,6 +289,7 @@ export class AntiEntropy {
     this.#waiters.isOutage = false;
     if (this.#pauses > 0 || this.#stopped) throw interrupted;
     this.#nodeInSync = remote.node !== undefined && sameNode(remote.node, this.#options.node(), this.#nodeInSync);
+    if (this.#warnings.isNodeDenied) this.#nodeInSync = false;
     const { id, address } = this.#options.node();
     this.#isNodeOfOther =
       remote.node !== undefined && remote.node.id !== "" && (remote.node.id !== id || remote.node.address !== address);
@@ -299,6 +310,7 @@ export class AntiEntropy {
         this.#state.adoptTags(id, theirs.tags);
       const ours = this.#state.services.get(id)?.service ?? service;
       this.#state.markService(id, theirs !== undefined && sameService(theirs, ours, this.#accepted.has(ours)));
+      if (this.#state.services.get(id)?.inSync) this.#warnings.onInSync("service", id);
     }
 
     const remoteChecks = new NameMap(remote.checks.map((check) => [check.checkId, check]));
@@ -312,6 +324,7 @@ export class AntiEntropy {
     for (const [id, entry] of this.#state.checks) {
       const theirs = remoteChecks.get(id);
       this.#state.markCheck(id, theirs !== undefined && sameCheck(theirs, entry, this.#state.deferredOutputs.has(id)));
+      if (this.#state.checks.get(id)?.inSync) this.#warnings.onInSync("check", id);
     }
   }
 
@@ -377,6 +390,7 @@ export class AntiEntropy {
     if (this.#nodeInSync) return;
     const denial = await this.#register(undefined, [], this.#tokenOf(undefined));
     this.#nodeInSync = true;
+    if (denial !== undefined) this.#warnings.onNodeDenied(this.#tokenOf(undefined), denial);
     this.#report(denial, { done: "Synced node info", denied: "Node info update" }, {});
   }
 
@@ -495,6 +509,7 @@ export class AntiEntropy {
     if (this.#state.services.get(id)?.service === service) this.#state.markService(id, true);
     for (const sent of checks)
       if (this.#state.checks.get(sent.check.checkId) === sent) this.#state.markCheck(sent.check.checkId, true);
+    if (denial !== undefined) this.#warnings.onDenied("service", id, denial);
     this.#report(denial, { done: "Synced service", denied: "Service registration" }, { service: id });
     if (denial !== undefined) for (const check of checks) await this.#pushDenied(check, token);
     this.#waiters.release(latest, [serviceKey(id), ...checks.map(keyOfCheck)]);
@@ -505,6 +520,7 @@ export class AntiEntropy {
     const token = this.#tokenOf(entry);
     const denial = await this.#register(undefined, [entry], token);
     if (this.#state.checks.get(id) === entry) this.#state.markCheck(id, true);
+    if (denial !== undefined) this.#warnings.onDenied("check", id, denial);
     this.#report(denial, { done: "Synced check", denied: "Check registration" }, { check: id });
     if (denial !== undefined) await this.#pushDenied(entry, token);
     this.#waiters.release(latest, [checkKey(id)]);
@@ -562,6 +578,9 @@ export class AntiEntropy {
     };
     const denial = await this.#write(command, token);
     if (denial !== undefined) return denial;
+    if (!command.skipNodeUpdate) this.#warnings.onNodeWritten();
+    if (service !== undefined) this.#warnings.onInSync("service", service.id);
+    for (const { check } of checks) this.#warnings.onInSync("check", check.checkId);
     this.#nodeInSync = true;
     this.#owners.note(
       service ? [service] : [],

@@ -5,6 +5,8 @@
  * updates a second, all agents send less often (Consul 1.8, sync_coordinate_interval_min and
  * sync_coordinate_rate_target).
  */
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
@@ -26,6 +28,7 @@ export interface CoordinateSenderOptions {
   readonly cluster: Pick<ClusterApi, "members" | "coordinate">;
   readonly store: Pick<StoreApi, "write">;
   readonly tokens: Pick<AgentTokensApi, "get">;
+  readonly warnings: WarningSink;
 }
 
 export class CoordinateSender {
@@ -49,14 +52,18 @@ export class CoordinateSender {
   }
 
   async #send(): Promise<void> {
-    const { config, cluster, store, logger, tokens } = this.#options;
+    const { config, cluster, store, logger, tokens, warnings } = this.#options;
     const update = { node: config.nodeName, segment: "", coordinate: cluster.coordinate() };
+    const token = tokens.get("agent");
     try {
-      await store.write({ kind: "coordinates", updates: [update] }, { token: tokens.get("agent") });
+      await store.write({ kind: "coordinates", updates: [update] }, { token });
+      reportAgentTokenAccepted(warnings);
     } catch (error) {
-      if (error instanceof AgentError && error.code === "permission-denied")
+      if (error instanceof AgentError && error.code === "permission-denied") {
         logger.log("warn", "Coordinate update blocked by ACLs", { error: error.message });
-      else if (!this.#stopped) logger.log("error", "Coordinate update error", { error: messageOf(error) });
+        // The token may have been replaced during the call.
+        if (token === tokens.get("agent")) reportAgentTokenDenied(warnings, { token, denial: error.message });
+      } else if (!this.#stopped) logger.log("error", "Coordinate update error", { error: messageOf(error) });
     }
     if (!this.#stopped) this.start();
   }

@@ -19,6 +19,8 @@
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
 
+import type { Problem } from "../../warnings/group.ts";
+import { lanJoinProblems, wanJoinProblems } from "./join-warnings.ts";
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isAutoJoinEntry } from "../../config/discovery-text.ts";
@@ -79,6 +81,8 @@ export class RetryJoin {
   #tries = 0;
   #startedAt: Millis = 0;
   #nextAttemptAt: Millis = 0;
+  /** The error of the last attempt with each list of addresses, unless that has succeeded. */
+  readonly #errors = new Map<string, string>();
 
   constructor(options: RetryJoinOptions) {
     this.#options = options;
@@ -111,8 +115,26 @@ export class RetryJoin {
     this.#timer?.cancel();
   }
 
+  /** Why the latest attempts have failed. Empty once this agent has joined those whom it needs. */
+  currentErrors(): readonly string[] {
+    if (this.#errors.size > 0 && (this.#stopped || (this.#hasJoined && this.#options.hasPeers()))) this.#errors.clear();
+    return [...this.#errors.values()];
+  }
+
+  async #attempt(how: "join" | "joinQuietly", addresses: readonly string[]): Promise<number> {
+    const key = addresses.join("\n");
+    try {
+      const joined = await this.#options[how](addresses);
+      this.#errors.delete(key);
+      return joined;
+    } catch (error) {
+      this.#errors.set(key, messageOf(error));
+      throw error;
+    }
+  }
+
   async #try(): Promise<void> {
-    const { addresses, clock, logger, join, joinQuietly, pool } = this.#options;
+    const { addresses, clock, logger, pool } = this.#options;
     const announced = this.#untilAttempt() === 0;
     if (announced) {
       this.#isAnnouncing = true;
@@ -121,7 +143,7 @@ export class RetryJoin {
       if (hasSeveralWays(addresses)) this.#tryAfter(discoveryTimeout);
     }
     try {
-      const joined = await (announced ? join : joinQuietly)(addresses);
+      const joined = await this.#attempt(announced ? "join" : "joinQuietly", addresses);
       if (this.#stopped || this.#hasJoined) return;
       const cluster = pool.toUpperCase();
       if (!announced) logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
@@ -179,8 +201,8 @@ export class RetryJoin {
 
   /** The delay doubles up to `interval`, because all agents lose the servers at the same time. */
   async #rejoin(backoff: Backoff): Promise<void> {
-    const { addresses, hasPeers, joinQuietly, logger, pool } = this.#options;
-    if (!hasPeers()) await joinQuietly(addresses).catch(() => 0);
+    const { addresses, hasPeers, logger, pool } = this.#options;
+    if (!hasPeers()) await this.#attempt("joinQuietly", addresses).catch(() => 0);
     if (this.#stopped) return;
     if (!hasPeers()) return this.#after(backoff.next(), () => void this.#rejoin(backoff));
     logger.log("info", "Rejoined the cluster", { cluster: pool.toUpperCase() });
@@ -193,12 +215,12 @@ export class RetryJoin {
   }
 
   async #look(): Promise<void> {
-    const { addresses, hasPeers, joinQuietly } = this.#options;
+    const { addresses, hasPeers } = this.#options;
     if (this.#isDone()) return this.#monitor();
     // A name may stand for this agent alone at first, and for others later.
     const sought = hasPeers() ? this.#silent : addresses;
     const joined = await mapConcurrently(sought, atOnceMax, (address) =>
-      joinQuietly([address]).then(
+      this.#attempt("joinQuietly", [address]).then(
         () => true,
         () => false,
       ),
@@ -226,7 +248,7 @@ function hasSeveralWays(entries: readonly string[]): boolean {
 
 export interface ConfiguredJoinsOptions extends AddressDiscoveryOptions {
   readonly config: AgentConfig;
-  readonly cluster: Pick<InternalClusterApi, "join" | "joinQuietly" | "members" | "leader">;
+  readonly cluster: Pick<InternalClusterApi, "join" | "joinQuietly" | "members" | "leader" | "peers">;
   readonly onExhausted: () => void;
   /** Called once this agent has joined the LAN pool, or if it has no addresses to join. */
   readonly onJoined: () => void;
@@ -236,7 +258,7 @@ export interface ConfiguredJoinsOptions extends AddressDiscoveryOptions {
 export class ConfiguredJoins {
   readonly discoveries: AddressDiscovery;
   readonly #options: ConfiguredJoinsOptions;
-  readonly #joins: RetryJoin[] = [];
+  readonly #joins: Readonly<Record<PoolKind, RetryJoin[]>> = { lan: [], wan: [] };
 
   constructor(options: ConfiguredJoinsOptions) {
     this.#options = options;
@@ -259,8 +281,16 @@ export class ConfiguredJoins {
   }
 
   stop(): void {
-    for (const join of this.#joins) join.stop();
+    for (const join of [...this.#joins.lan, ...this.#joins.wan]) join.stop();
     this.discoveries.stop();
+  }
+
+  problems(): readonly Problem[] {
+    const { config, cluster } = this.#options;
+    const errorsOf = (pool: PoolKind): readonly string[] => this.#joins[pool].flatMap((join) => join.currentErrors());
+    const discovered = this.discoveries.latest.filter(({ pool }) => pool === "lan");
+    const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
+    return [...lanJoinProblems({ errors: errorsOf("lan"), discovered, isOutage }), ...wanJoinProblems(errorsOf("wan"))];
   }
 
   #into(pool: PoolKind, addresses: readonly string[]): RetryJoin {
@@ -277,7 +307,7 @@ export class ConfiguredJoins {
       wantsAll: config.server,
       onJoined: pool === "lan" ? onJoined : () => {},
     });
-    this.#joins.push(join);
+    this.#joins[pool].push(join);
     return join;
   }
 }

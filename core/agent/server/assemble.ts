@@ -1,5 +1,7 @@
 /** Builds a server's components in dependency order. server.ts starts and connects them. */
 
+import { GossipWarnings } from "../members/gossip-warnings.ts";
+import { ClusterWarnings } from "./cluster-warnings.ts";
 import { disabledAclApi } from "../../api/acl.ts";
 import type { ClusterHealth } from "../../api/autopilot.ts";
 import { Archiver, LocalSnapshotApi } from "../../archive/archive.ts";
@@ -119,7 +121,10 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     raft,
     requests,
   });
-  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap };
+  const { warnings } = options;
+  const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
+  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, clusterWarnings };
 }
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
@@ -206,6 +211,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     requests,
     requestLimiter,
     refusals: new RefusalLog(clock, logger),
+    isolationReason: () => consensus.clusterWarnings.isolationReason,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>

@@ -13,6 +13,8 @@
  * not after a timeout. (Consul 1.8, agent/router, takes a few minutes longer.)
  */
 
+import type { Problem } from "../../warnings/group.ts";
+import { datacenterUnreachable } from "../../warnings/network.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { DatacenterCoordinates, Member } from "../../api/cluster.ts";
 import type { KeyringRequest, KeyringResponse } from "../../api/keyring.ts";
@@ -181,6 +183,20 @@ export class DatacenterRouter {
       areaId,
       coordinates: maps.get(datacenter) as { node: string; coordinate: Coordinate }[],
     }));
+  }
+
+  /** Returns the datacenters of which no server responds, and asks their servers again soon. */
+  checkReachability(): readonly Problem[] {
+    const problems: Problem[] = [];
+    for (const [datacenter, servers] of this.#others) {
+      const failures = servers.connectionFailures();
+      if (failures.length === 0) continue;
+      // Without requests, the repair would go unnoticed for minutes. An offline list pings by itself.
+      if (!servers.offline) servers.checkServers();
+      const cause = failures.map(({ description }) => description).join("; ");
+      problems.push({ type: datacenterUnreachable, cause, subject: datacenter });
+    }
+    return problems;
   }
 
   /** Ends all waiting calls. Their error says that the agent is closing. */

@@ -25,7 +25,7 @@ import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-lim
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { AgentError, leadershipLostMessage, noLeader, shuttingDown } from "../../types/errors.ts";
+import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 
@@ -60,6 +60,8 @@ export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
   readonly refusals?: Pick<RefusalLog, "log">;
+  /** Returns the failed connection that keeps this server from the leader, if there is one. */
+  readonly isolationReason?: (() => string | undefined) | undefined;
   readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure" | "isSuperseded">;
 }
 
@@ -187,8 +189,20 @@ export class LeaderForwarder {
     for (const held of [...this.#held]) held.refuse();
   }
 
+  /**
+   * Undefined unless the cluster may well have a leader, but this server cannot connect to it. The
+   * prefix tells client agents that the request was not carried out, so they try another server.
+   */
+  isolationError(): AgentError | undefined {
+    const reason = this.#options.isolationReason?.();
+    return reason === undefined ? undefined : new AgentError("no-leader", { message: dialPrefix + reason });
+  }
+
   /** Clients of Consul recognize the error by its first words. */
   noLeaderError(): AgentError {
+    const isolation = this.isolationError();
+    if (isolation !== undefined) return isolation;
+
     const { writeFailure } = this.#options.raft;
     const error = noLeader();
     if (writeFailure === undefined) return error;

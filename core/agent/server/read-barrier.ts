@@ -118,7 +118,8 @@ export class ReadBarrier {
       await withTimeout(pauseAwareClock(clock), timeout, applied);
     } catch (error) {
       if (!hasErrorCode(error, "timeout")) throw error;
-      throw this.#hearsLeader() && !raft.isLeader() ? behindLeaderError() : forwarder.noLeaderError();
+      if (!this.#hearsLeader() || raft.isLeader()) throw forwarder.noLeaderError();
+      throw forwarder.isolationError() ?? behindLeaderError();
     }
   }
 

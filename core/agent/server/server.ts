@@ -9,6 +9,7 @@
  *   datacenters.ts      requests to remote datacenters
  *   initial-restore.ts  a new cluster that begins with a snapshot
  */
+import { WarningGroup } from "../../warnings/group.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { InternalClusterApi, Member } from "../../api/cluster.ts";
@@ -60,6 +61,7 @@ class Server implements Role {
   readonly #emitGauges: () => void;
   readonly #emitServiceGauges: (isLeader: boolean) => void;
   readonly #network: ServerNetwork | undefined;
+  readonly #datacenterWarnings: WarningGroup;
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
@@ -82,6 +84,7 @@ class Server implements Role {
     this.#components = components;
     this.#emitGauges = createServerGaugeEmitter({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
     this.#emitServiceGauges = createServiceGaugeEmitter(clock, metrics, catalog);
+    this.#datacenterWarnings = new WarningGroup(options.warnings);
     this.acl = acl;
     this.store = aclStore ?? store;
     this.cluster = components.cluster;
@@ -288,6 +291,13 @@ class Server implements Role {
     this.#components.members.emitMetrics();
   }
 
+  updateWarnings(): void {
+    const { gossipWarnings, clusterWarnings, datacenters } = this.#components;
+    gossipWarnings.update();
+    if (!this.#isLeaving) clusterWarnings.update();
+    this.#datacenterWarnings.set(datacenters.checkReachability());
+  }
+
   stats(): Readonly<Record<string, StringMap>> {
     const { raft, lag, cluster, members, leader } = this.#components;
     return serverStats({ config: this.#options.currentConfig(), raft, lag, cluster, members, leader });
@@ -305,7 +315,9 @@ class Server implements Role {
       const configured = parseAddress(address);
       if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [...vacated] });
     }
-    for (const { id, address, reachable } of members.servers())
+    const servers = members.servers();
+    this.#components.clusterWarnings.onServers(servers);
+    for (const { id, address, reachable } of servers)
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);
   }

@@ -44,7 +44,7 @@ import { AgentError, badRequest, noLeader, unreachable } from "../../types/error
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
-import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, mayTryAgain } from "./forward.ts";
+import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, type LeaderForwarderOptions, mayTryAgain } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
@@ -85,6 +85,7 @@ export interface ServerStoreOptions {
   readonly sessions: Pick<SessionExpiry, "renew">;
   readonly requests: Pick<PeerRequests, "send">;
   readonly refusals?: Pick<RefusalLog, "log">;
+  readonly isolationReason?: LeaderForwarderOptions["isolationReason"];
   /** Counts what followers forward. All other requests were counted before they got here. */
   readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }

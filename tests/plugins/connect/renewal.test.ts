@@ -1,5 +1,6 @@
 /** The lifetime of a client's certificate, in virtual time. */
 
+import { noWarnings } from "../../../core/warnings/warnings.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import type { Certificates } from "../../../core/ports/certificates.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
@@ -21,6 +22,7 @@ async function client(servers: { root: string; rejection?: string | undefined; i
     describe: async () => ({ notBefore: 0, notAfter: 100 * minute }),
   };
   const subject = new AutoEncrypt({
+    warnings: noWarnings,
     clock,
     random: constantRandom(0.5),
     logger: { log: () => {} } as unknown as Logger,

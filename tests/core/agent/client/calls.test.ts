@@ -21,6 +21,7 @@ function createCalls(held: Millis, respondingCall: number, remote = false) {
   const order: KnownServer[] = ["s1", "s2", "s3"].map((name) => ({ name, address: { host: name, port: 8300 } }));
   const called: string[] = [];
   const client = {
+    failureOf: () => undefined,
     receive: ({ host }: { readonly host: string }) => {
       called.push(host);
       const responds = called.length === respondingCall;

@@ -1,3 +1,4 @@
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { AntiEntropy } from "../../../../core/agent/local/anti-entropy.ts";
 import { checkKey, LocalState, serviceKey } from "../../../../core/agent/local/local.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
@@ -87,6 +88,7 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
   const catalog = new FakeCatalog();
   seed(state, catalog);
   const sync = new AntiEntropy({
+    warnings: noWarnings,
     tokens: { get: (kind) => kind },
     state,
     clock,

@@ -1,5 +1,6 @@
 /** How often an agent sends its coordinate. */
 
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
@@ -16,6 +17,7 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
   const log: string[] = [];
   const logger: Logger = { log: (level, text) => void log.push(`${level} ${text}`), enabled: () => true, child: () => logger };
   const subject = new CoordinateSender({
+    warnings: noWarnings,
     tokens: { get: (kind) => kind },
     clock,
     random: createRandom(seedOf("coordinates")),

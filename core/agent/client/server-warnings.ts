@@ -1,0 +1,61 @@
+/**
+ * A client agent's problems with its servers. This sends nothing: even an idle agent asks a server
+ * for the leader now and then (cluster.ts), and the outcomes of all calls count.
+ */
+import { tlsWarningFor } from "../../tls/failures.ts";
+import type { AgentTls } from "../../tls/tls.ts";
+import { type Problem, WarningGroup } from "../../warnings/group.ts";
+import { noKnownServers, noLeader, serversUnreachable } from "../../warnings/network.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import type { ClientCluster } from "./cluster.ts";
+import type { ClientRpcStack, ConnectionFailure } from "./servers.ts";
+
+export interface ServerWarningsOptions {
+  readonly warnings: WarningSink;
+  readonly datacenter: string;
+  readonly tls: Pick<AgentTls, "isUsedOutgoing">;
+  readonly servers: Pick<ClientRpcStack, "connectionFailures" | "size">;
+  readonly cluster: Pick<ClientCluster, "isLeaderless">;
+  /** Called when a server responds after none could be reached. */
+  readonly onReconnected: () => void;
+}
+
+export class ServerWarnings {
+  readonly #options: ServerWarningsOptions;
+  readonly #group: WarningGroup;
+  #wasUnreachable = false;
+
+  constructor(options: ServerWarningsOptions) {
+    this.#options = options;
+    this.#group = new WarningGroup(options.warnings);
+  }
+
+  /** Called once a second. */
+  update(): void {
+    const { servers, onReconnected } = this.#options;
+    const failures = servers.connectionFailures();
+    this.#group.set(this.#problems(failures));
+
+    if (this.#wasUnreachable && failures.length === 0 && servers.size > 0) onReconnected();
+    this.#wasUnreachable = failures.length > 0;
+  }
+
+  #problems(failures: readonly ConnectionFailure[]): readonly Problem[] {
+    const { servers, cluster, tls, datacenter } = this.#options;
+    if (servers.size === 0) {
+      const cause = `Gossip knows no live server of the datacenter "${datacenter}"`;
+      return [noKnownServers, serversUnreachable].map((type) => ({ type, cause }));
+    }
+    if (failures.length === 0)
+      return cluster.isLeaderless ? [{ type: noLeader, cause: "The servers answer that they know no leader" }] : [];
+
+    const cause = failures.map(({ description }) => description).join("; ");
+    const problems: Problem[] = [{ type: serversUnreachable, cause }];
+    for (const failure of failures) {
+      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing });
+      if (type !== undefined && !problems.some((known) => known.type === type))
+        problems.push({ type, cause: failure.description });
+    }
+    return problems;
+  }
+}

@@ -1,0 +1,74 @@
+/** The warnings of anti-entropy: failed syncs, a denied agent token, and denied registrations. */
+import { type Problem, WarningGroup } from "../../warnings/group.ts";
+import { catalogSyncFailing, registrationDenied } from "../../warnings/network.ts";
+import { subjectsPerWarningMax, type WarningSink } from "../../warnings/warnings.ts";
+import type { LocalState } from "./local.ts";
+import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
+
+type Kind = "service" | "check";
+
+export class SyncWarnings {
+  readonly #warnings: WarningSink;
+  readonly #state: Pick<LocalState, "services" | "checks">;
+  readonly #deniedRegistrations: WarningGroup;
+  /** The servers' errors, by the ID of the service or check. */
+  readonly #denials: Readonly<Record<Kind, Map<string, string>>> = { service: new Map(), check: new Map() };
+  #hasFailed = false;
+  #isNodeDenied = false;
+
+  constructor(warnings: WarningSink, state: Pick<LocalState, "services" | "checks">) {
+    this.#warnings = warnings;
+    this.#state = state;
+    this.#deniedRegistrations = new WarningGroup(warnings);
+  }
+
+  /** True until the node was written again. Only such a write shows that the token is repaired. */
+  get isNodeDenied(): boolean {
+    return this.#isNodeDenied;
+  }
+
+  onNodeDenied(token: string, denial: string): void {
+    this.#isNodeDenied = true;
+    reportAgentTokenDenied(this.#warnings, { token, denial });
+  }
+
+  onNodeWritten(): void {
+    this.#isNodeDenied = false;
+    reportAgentTokenAccepted(this.#warnings);
+  }
+
+  onDenied(kind: Kind, id: string, denial: string): void {
+    this.#denials[kind].set(id, denial);
+  }
+
+  /** Called when the catalog is known to have the current state of a service or check. */
+  onInSync(kind: Kind, id: string): void {
+    this.#denials[kind].delete(id);
+  }
+
+  onSyncSucceeded(): void {
+    this.#hasFailed = false;
+    this.#warnings.clear(catalogSyncFailing);
+    this.#reportDenials();
+  }
+
+  /** One failure is no lasting problem, even if the next attempt is minutes away. */
+  onSyncFailed(error: string): void {
+    if (this.#hasFailed) this.#warnings.raise(catalogSyncFailing, error);
+    this.#hasFailed = true;
+    this.#reportDenials();
+  }
+
+  #reportDenials(): void {
+    const problems: Problem[] = [];
+    for (const kind of ["service", "check"] as const) {
+      const registered = kind === "service" ? this.#state.services : this.#state.checks;
+      for (const [id, denial] of this.#denials[kind]) {
+        if (!registered.has(id)) this.#denials[kind].delete(id);
+        else if (problems.length < subjectsPerWarningMax)
+          problems.push({ type: registrationDenied, cause: `The ${kind} "${id}": ${denial}`, subject: `${kind} ${id}` });
+      }
+    }
+    this.#deniedRegistrations.set(problems);
+  }
+}

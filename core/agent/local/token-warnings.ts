@@ -1,0 +1,17 @@
+/** Turns the outcome of a write of this agent's own node into a warning about its agent token. */
+import { isUnknownTokenError } from "../../acl/denial.ts";
+import { agentTokenInsufficient, agentTokenInvalid, agentTokenMissing } from "../../warnings/network.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+
+const types = [agentTokenMissing, agentTokenInvalid, agentTokenInsufficient];
+
+/** `denial` is the servers' error, which names a token only by its accessor ID. */
+export function reportAgentTokenDenied(warnings: WarningSink, { token, denial }: Record<"token" | "denial", string>): void {
+  const type = token === "" ? agentTokenMissing : isUnknownTokenError(denial) ? agentTokenInvalid : agentTokenInsufficient;
+  for (const other of types) if (other !== type) warnings.clear(other);
+  warnings.raise(type, denial);
+}
+
+export function reportAgentTokenAccepted(warnings: WarningSink): void {
+  for (const type of types) warnings.clear(type);
+}

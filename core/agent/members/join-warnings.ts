@@ -1,0 +1,59 @@
+/** Finds the cause of failed joins in their errors, which have memberlist's texts. */
+import type { AutoJoinResult } from "../../api/discovery.ts";
+import type { Problem } from "../../warnings/group.ts";
+import {
+  discoveryFailing,
+  gossipKeyMismatch,
+  joinFailing,
+  nodeIdConflict,
+  wanJoinFailing,
+  wrongDatacenter,
+} from "../../warnings/network.ts";
+import type { WarningType } from "../../warnings/warnings.ts";
+
+const typesByText: readonly (readonly [string, WarningType])[] = [
+  ["No installed keys could decrypt", gossipKeyMismatch],
+  ["encryption is not configured", gossipKeyMismatch],
+  ["remote state is not encrypted", gossipKeyMismatch],
+  ["part of wrong datacenter", wrongDatacenter],
+  ["has conflicting node ID", nodeIdConflict],
+];
+
+export interface JoinFailures {
+  readonly errors: readonly string[];
+  /** The last result of each provider of the pool. */
+  readonly discovered: readonly AutoJoinResult[];
+  /** True for a server whose cluster has lost its leader. Silent addresses are no news then. */
+  readonly isOutage: boolean;
+}
+
+export function lanJoinProblems({ errors, discovered, isOutage }: JoinFailures): readonly Problem[] {
+  const failures = errors.flatMap(splitFailures);
+  for (const [text, type] of typesByText) {
+    const cause = failures.find((failure) => failure.includes(text));
+    if (cause !== undefined) return [{ type, cause }];
+  }
+  if (failures.length === 0 || isOutage) return [];
+
+  const providers = discovered.filter(({ error }) => error !== "");
+  return [
+    ...providers.map(({ provider, error }) => ({ type: discoveryFailing, cause: error, subject: provider })),
+    { type: joinFailing, cause: describe(failures) },
+  ];
+}
+
+export function wanJoinProblems(errors: readonly string[]): readonly Problem[] {
+  return errors.length === 0 ? [] : [{ type: wanJoinFailing, cause: describe(errors.flatMap(splitFailures)) }];
+}
+
+/** A join reports a list: "2 errors occurred:", and a line with "*" for each address. */
+function splitFailures(error: string): readonly string[] {
+  return error
+    .split(/\d+ errors? occurred:|\n\t\* /)
+    .map((failure) => failure.trim())
+    .filter((failure) => failure !== "");
+}
+
+function describe(failures: readonly string[]): string {
+  return [...new Set(failures)].join("; ");
+}

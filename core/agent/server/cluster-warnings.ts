@@ -1,0 +1,162 @@
+/**
+ * A server's problems with the other servers: their connections, the bootstrap and the election.
+ *
+ * A failed connection counts only while gossip says that the other server runs. So a server that is
+ * being restarted causes no warning.
+ */
+import type { Peers } from "../../peers/peers.ts";
+import { type Clock, formatAddress } from "../../ports/mod.ts";
+import { majority } from "../../raft/quorum.ts";
+import { tlsWarningFor } from "../../tls/failures.ts";
+import type { AgentTls } from "../../tls/tls.ts";
+import { messageOf } from "../../types/errors.ts";
+import type { Millis, NodeId } from "../../types/ids.ts";
+import { type Problem, WarningGroup } from "../../warnings/group.ts";
+import {
+  bootstrapWaiting,
+  leaderUnreachable,
+  nodeIdConflict,
+  noLeader,
+  peerUnreachable,
+  serverDown,
+  serverPortUnreachable,
+  voteRefused,
+} from "../../warnings/network.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import type { Bootstrap } from "../bootstrap/bootstrap.ts";
+import type { Members } from "../members/members.ts";
+import type { ServerMember } from "../members/servers.ts";
+import type { RaftNode } from "./raft/raft-node.ts";
+
+/** After this time, gossip in a small pool would have reported a stopped server as failed. */
+const lastingFailureMin: Millis = 15_000;
+/** Messages that a leader sent before it stopped may arrive this long after its link has failed. */
+const lateMessageMax: Millis = 1000;
+
+export interface ClusterWarningsOptions {
+  readonly clock: Pick<Clock, "monotonic">;
+  readonly warnings: WarningSink;
+  readonly nodeId: NodeId;
+  readonly tls: Pick<AgentTls, "isUsedOutgoing">;
+  readonly members: Pick<Members, "serverAddress">;
+  readonly peers: Pick<Peers, "addressOf" | "failureOf" | "hasCallers" | "isConnected">;
+  readonly raft: Pick<RaftNode, "hasData" | "lastContact" | "leader" | "servers" | "voteRejectReason">;
+  readonly bootstrap: Pick<Bootstrap, "waitReason">;
+}
+
+export class ClusterWarnings {
+  readonly #options: ClusterWarningsOptions;
+  readonly #group: WarningGroup;
+  /** The other servers that gossip knows, with any status. */
+  #others: readonly ServerMember[] = [];
+
+  constructor(options: ClusterWarningsOptions) {
+    this.#options = options;
+    this.#group = new WarningGroup(options.warnings);
+  }
+
+  /** Called when gossip has news of a server. Listing all members each second would be costly. */
+  onServers(servers: readonly ServerMember[]): void {
+    // Consul's servers, which are present during a migration, do not speak this Raft protocol.
+    this.#others = servers.filter(({ id, isProconsul }) => isProconsul && id !== this.#options.nodeId);
+  }
+
+  /** Called once a second. */
+  update(): void {
+    this.#group.set([...this.#connectionProblems(), ...this.#downServers(), ...this.#leaderProblems()]);
+  }
+
+  /**
+   * Returns the failed connection that keeps this server from a leader, or from a majority that may
+   * have elected one. Undefined if the cluster seems to have no leader at all.
+   */
+  get isolationReason(): string | undefined {
+    const { raft } = this.#options;
+    const leader = raft.leader();
+    if (leader !== undefined)
+      return this.#failedFor(leader) > raft.lastContact() + lateMessageMax ? this.#describeFailure(leader) : undefined;
+
+    const voters = raft.servers().filter(({ voter }) => voter);
+    const unreachable = voters.filter(({ id }) => this.#isAlive(id) && this.#failedFor(id) >= lastingFailureMin);
+    const [first] = unreachable;
+    return first !== undefined && unreachable.length >= majority(voters.length) ? this.#describeFailure(first.id) : undefined;
+  }
+
+  #connectionProblems(): readonly Problem[] {
+    const { peers, tls, members } = this.#options;
+    const alive = this.#others.filter((server) => server.alive);
+    const problems: Problem[] = [];
+    for (const { id, name } of alive) {
+      const failure = peers.failureOf(id);
+      if (failure === undefined) continue;
+      const isIdTaken = /node ID \S+ is in use/.test(messageOf(failure.error));
+      const type = isIdTaken ? nodeIdConflict : tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing });
+      problems.push({ type: type ?? peerUnreachable, cause: this.#describeFailure(id), subject: name });
+    }
+
+    if (!peers.hasCallers && alive.some(({ id }) => peers.isConnected(id)))
+      problems.push({ type: serverPortUnreachable, cause: `This server advertises ${formatAddress(members.serverAddress())}` });
+    return problems;
+  }
+
+  #downServers(): readonly Problem[] {
+    const { raft, peers, nodeId } = this.#options;
+    // Without a leader, that warning names the missing servers.
+    if (raft.leader() === undefined) return [];
+
+    const down = raft.servers().filter(({ id }) => id !== nodeId && !peers.isConnected(id) && !this.#isAlive(id));
+    return down.map(({ id }) => ({ type: serverDown, cause: this.#describeFailure(id), subject: this.#nameOf(id) }));
+  }
+
+  #leaderProblems(): readonly Problem[] {
+    const { raft, bootstrap } = this.#options;
+    if (raft.leader() !== undefined) {
+      const cause = this.isolationReason;
+      return cause === undefined ? [] : [{ type: leaderUnreachable, cause }];
+    }
+
+    if (!raft.hasData) {
+      const cause = bootstrap.waitReason;
+      // With a subject of its own, this wait does not count against the first election.
+      return [
+        { type: bootstrapWaiting, cause },
+        { type: noLeader, cause, subject: "bootstrap" },
+      ];
+    }
+
+    const refusal = raft.voteRejectReason;
+    const leaderless = { type: noLeader, cause: this.#describeVoters() };
+    return refusal === undefined ? [leaderless] : [{ type: voteRefused, cause: refusal }, leaderless];
+  }
+
+  #describeVoters(): string {
+    const { raft, peers, nodeId } = this.#options;
+    const voters = raft.servers().filter(({ voter }) => voter);
+    const missing = voters.filter(({ id }) => id !== nodeId && !peers.isConnected(id));
+    const reached = voters.length - missing.length;
+    const count = `This server reaches ${reached} of ${voters.length} voters, and an election needs ${majority(voters.length)}`;
+    return [count, ...missing.map(({ id }) => this.#describeFailure(id))].join("; ");
+  }
+
+  #describeFailure(id: NodeId): string {
+    const { peers } = this.#options;
+    const address = peers.addressOf(id);
+    const failure = peers.failureOf(id);
+    const place = address === undefined ? "" : ` at ${formatAddress(address)}`;
+    return `no connection to the server ${this.#nameOf(id)}${place}${failure ? `: ${messageOf(failure.error)}` : ""}`;
+  }
+
+  /** How long the attempts to connect to a server have failed. 0 if the last one succeeded. */
+  #failedFor(id: NodeId): Millis {
+    const failure = this.#options.peers.failureOf(id);
+    return failure === undefined ? 0 : this.#options.clock.monotonic() - failure.since;
+  }
+
+  #isAlive(id: NodeId): boolean {
+    return this.#others.some((server) => server.id === id && server.alive);
+  }
+
+  #nameOf(id: NodeId): string {
+    return this.#others.find((server) => server.id === id)?.name ?? id;
+  }
+}

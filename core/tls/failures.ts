@@ -1,0 +1,36 @@
+/** Finds the TLS misconfiguration behind a failed connection to a server. */
+import { hasErrorCode, messageOf } from "../types/errors.ts";
+import {
+  certificateNotYetValid,
+  certificateRefused,
+  serverCertificateExpired,
+  tlsMismatch,
+  tlsUnknownCa,
+  tlsWrongName,
+} from "../warnings/network.ts";
+import type { WarningType } from "../warnings/warnings.ts";
+
+/** The first match counts. The adapters word these errors as Go does, except for a wrong name. */
+const typesByText: readonly (readonly [RegExp, WarningType])[] = [
+  [/signed by unknown authority/, tlsUnknownCa],
+  [/not yet valid: current time \S+ is before/, certificateNotYetValid],
+  [/x509: certificate has expired/, serverCertificateExpired],
+  [/does not match certificate|no alternative name|not valid for name|certificate of a service/, tlsWrongName],
+  [/remote error: tls: .*(?:certificate|unknown ca)/, certificateRefused],
+  [/tls: handshake failed: (?!.*timeout)/, tlsMismatch],
+];
+
+/**
+ * `error` is that of a connection on which the server has sent no response. Returns undefined if it
+ * has nothing to do with TLS, such as a timeout.
+ */
+export function tlsWarningFor(error: unknown, { usesTls }: { readonly usesTls: boolean }): WarningType | undefined {
+  const message = messageOf(error);
+  const known = typesByText.find(([pattern]) => pattern.test(message));
+  if (known !== undefined) return known[1];
+  if (!hasErrorCode(error, "connection-closed")) return undefined;
+
+  // A server gives no reason when it turns a caller away. In TLS 1.3, it checks the caller's
+  // certificate only after the caller has completed its side of the handshake.
+  return usesTls ? certificateRefused : tlsMismatch;
+}
