@@ -1,5 +1,5 @@
-import type { EpochMillis } from "../../core/types/ids.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
+import type { EpochMillis } from "../../core/types/ids.ts";
 
 export const unknownAuthorityText = "x509: certificate signed by unknown authority";
 const certificateExpiredText = "x509: certificate has expired or is not yet valid";

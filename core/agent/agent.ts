@@ -22,7 +22,6 @@
  * this same file.
  */
 
-import { WarningGroup } from "../warnings/group.ts";
 import { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { type AclApi, disabledAclApi } from "../api/acl.ts";
@@ -53,6 +52,7 @@ import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
+import { WarningGroup } from "../warnings/group.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";

@@ -1,6 +1,5 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
 
-import type { Reachability } from "../swim/swim.ts";
 import { parseSocketIp } from "../go/ip.ts";
 import { strconvFailure } from "../go/numbers.ts";
 import { formatMultiError } from "../go/text.ts";
@@ -17,6 +16,7 @@ import { GossipDriver } from "../swim/driver.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
+import type { Reachability } from "../swim/swim.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";

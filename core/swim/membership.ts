@@ -17,8 +17,8 @@
  * member is suspect.
  */
 
-import type { Address } from "../ports/net.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
+import type { Address } from "../ports/net.ts";
 import { type Bytes, equalBytes } from "../types/bytes.ts";
 import { unreachable } from "../types/errors.ts";
 import type { Incarnation, Millis } from "../types/ids.ts";

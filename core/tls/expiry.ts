@@ -1,12 +1,13 @@
 /** Reports how long the certificates still live: as metrics and warnings, and in `consul info`. */
-import { type Problem, WarningGroup } from "../warnings/group.ts";
-import { certificateExpired, certificateExpiring, certificateNotYetValid, httpsCertificateExpired } from "../warnings/network.ts";
-import type { WarningSink, WarningType } from "../warnings/warnings.ts";
+
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { autoEncryptWarningWindow, certExpiryWarningWindow } from "../types/thresholds.ts";
 import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
+import { type Problem, WarningGroup } from "../warnings/group.ts";
+import { certificateExpired, certificateExpiring, certificateNotYetValid, httpsCertificateExpired } from "../warnings/network.ts";
+import type { WarningSink, WarningType } from "../warnings/warnings.ts";
 import type { LoadedTlsConfig, PemWithExpiry } from "./files.ts";
 
 const hour: Millis = 3_600_000;
@@ -91,7 +92,10 @@ export class ExpiryMonitor {
   }
 }
 
-function problemOf({ name, source, expiresAt, usableFrom, usableUntil, notice }: Lifetime, now: EpochMillis): Problem | undefined {
+function problemOf(
+  { name, source, expiresAt, usableFrom, usableUntil, notice }: Lifetime,
+  now: EpochMillis,
+): Problem | undefined {
   const what = source === autoEncryptSource ? "The certificate from auto_encrypt" : `A certificate in ${source}`;
   const problem = (type: WarningType, state: string): Problem => ({ type, cause: `${what} ${state}`, subject: source });
   const isOfRpc = name === "cert" || name === "ca";
@@ -101,7 +105,10 @@ function problemOf({ name, source, expiresAt, usableFrom, usableUntil, notice }:
     return problem(isOfRpc ? certificateExpired : httpsCertificateExpired, state);
   }
   if (now < usableFrom)
-    return problem(certificateNotYetValid, `is valid from ${formatTime(usableFrom)}, but this machine's clock shows ${formatTime(now)}`);
+    return problem(
+      certificateNotYetValid,
+      `is valid from ${formatTime(usableFrom)}, but this machine's clock shows ${formatTime(now)}`,
+    );
   return expiresAt - now <= notice ? problem(certificateExpiring, `is valid until ${describe(expiresAt, now)}`) : undefined;
 }
 

@@ -9,8 +9,7 @@
  * Invariants: each handshake uses the newest policy. Files with an error replace nothing. A
  * connection that should use TLS never falls back to plain text.
  */
-import { certificateFilesUnusable, httpsCertificateMissing } from "../warnings/network.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
+
 import type { AgentConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/tls.ts";
 import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
@@ -18,6 +17,8 @@ import { firstByte } from "../rpc/first-byte.ts";
 import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { deepEqual } from "../types/same.ts";
+import { certificateFilesUnusable, httpsCertificateMissing } from "../warnings/network.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { ExpiryMonitor } from "./expiry.ts";
 import {
   type LoadedTlsConfig,

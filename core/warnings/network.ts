@@ -207,7 +207,8 @@ export const joinFailing: WarningType = {
   code: "join-failing",
   severity: "warning",
   summary: "The agent cannot join the cluster, because its join addresses do not resolve or do not answer.",
-  remedy: "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default).",
+  remedy:
+    "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default).",
   // Shorter than the delays of its consequences.
   delay: 12_000,
   causedBy: [discoveryFailing],
@@ -245,7 +246,8 @@ export const wanJoinFailing: WarningType = {
   code: "wan-join-failing",
   severity: "warning",
   summary: "The server cannot join the servers of other datacenters.",
-  remedy: "Check retry_join_wan, that all datacenters share the gossip key, and that TCP and UDP port 8302 are open between them.",
+  remedy:
+    "Check retry_join_wan, that all datacenters share the gossip key, and that TCP and UDP port 8302 are open between them.",
   delay: failureDetectionDelay,
 };
 

@@ -12,13 +12,13 @@ import {
   autoEncryptDenied,
   autoEncryptFailing,
   type Call,
-  WarningGroup,
-  isServerOutageError,
   type Certificates,
   type ClientContext,
   dialPrerequisites,
+  isServerOutageError,
   type Random,
   randomBelow,
+  WarningGroup,
 } from "../../core/agent/internal.ts";
 import {
   type Address,
@@ -28,6 +28,7 @@ import {
   CancelSource,
   type Clock,
   formatAddress,
+  hasErrorCode,
   type InternalContext,
   type Lifecycle,
   type Logger,
@@ -36,7 +37,6 @@ import {
   pause,
   randomBetween,
   type StoreApi,
-  hasErrorCode,
   type WarningSink,
 } from "../../core/plugin/mod.ts";
 import { leafSubjectNames, placeholderTrustDomain } from "./ca/names.ts";

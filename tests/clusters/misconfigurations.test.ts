@@ -391,7 +391,13 @@ const misconfigurations: readonly Misconfiguration[] = [
   ...(
     [
       ["a clock behind the server's certificate", "certificate-not-yet-valid", { notBefore: Date.now() + day }, twoTimes, /NTP/],
-      ["a server whose certificate has expired", "server-certificate-expired", { notAfter: Date.now() - day }, twoTimes, /that server/],
+      [
+        "a server whose certificate has expired",
+        "server-certificate-expired",
+        { notAfter: Date.now() - day },
+        twoTimes,
+        /that server/,
+      ],
       ["a server with a certificate for dc2", "tls-wrong-name", { datacenter: "dc2" }, /server\.dc1\.consul/, /-server -dc/],
     ] as const
   ).map(([mistake, code, fields, cause, remedy]) => ({
@@ -420,7 +426,9 @@ async function examine(test: TestContext, cluster: Cluster, { code, severity, ca
   const machine = await Machine.prepare(test, cluster);
   const repair = (await start(machine, cluster)) ?? (() => machine.start());
 
-  const [warning] = await machine.waitForWarnings(([first]) => first?.Code === code && first.Severity === (severity ?? "critical"));
+  const [warning] = await machine.waitForWarnings(
+    ([first]) => first?.Code === code && first.Severity === (severity ?? "critical"),
+  );
   assert.match(warning?.Cause ?? "", cause);
   const findings = await machine.doctor();
   assert.equal(findings[0]?.Check, code, JSON.stringify(findings));
@@ -431,7 +439,10 @@ async function examine(test: TestContext, cluster: Cluster, { code, severity, ca
   await cluster.manage("PUT", `/v1/kv/${machine.name}`, "repaired", machine.agent);
   await machine.waitForWarnings((warnings) => warnings.length === 0);
   const remaining = await machine.doctor();
-  assert.deepEqual(remaining.filter(({ Check }) => codes.includes(Check)), []);
+  assert.deepEqual(
+    remaining.filter(({ Check }) => codes.includes(Check)),
+    [],
+  );
 
   // A failed member would be a finding at all other agents.
   await machine.agent.request("PUT", "/v1/agent/leave", undefined, { "X-Consul-Token": cluster.management });

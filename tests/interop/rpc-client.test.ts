@@ -1,5 +1,5 @@
 /** The store of our client agent, with a real Consul server. */
-import { noWarnings } from "../../core/warnings/warnings.ts";
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +15,7 @@ import { datacentersCall } from "../../core/endpoints/catalog.ts";
 import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
 import type { Runtime, Storage } from "../../core/ports/mod.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { noWarnings } from "../../core/warnings/warnings.ts";
 import { testConfig } from "../core/endpoints/rpc-pair.ts";
 import { FakeHost } from "../support/fake-host.ts";
 import { freePorts } from "../support/free-ports.ts";

@@ -1,5 +1,5 @@
 /** Agents with certificates, on the runtime's own TLS, against honest and hostile callers. */
-import { noWarnings } from "../../core/warnings/warnings.ts";
+
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { devNull, tmpdir } from "node:os";
@@ -21,6 +21,7 @@ import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { AgentTls } from "../../core/tls/tls.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { noWarnings } from "../../core/warnings/warnings.ts";
 import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -205,7 +206,12 @@ describe("an agent that calls a server", () => {
       const { start, folder, files } = given;
       const reaches = async (server: AgentHandle, key: string): Promise<boolean> => {
         const fragments = [JSON.stringify({ ca_file: files.ca_file, [key]: true, data_dir: folder, bind_addr: "127.0.0.1" })];
-        const tls = new AgentTls(runtime, await loadConfig({ ...emptySources, fragments }, runtime.host), runtime.logger, noWarnings);
+        const tls = new AgentTls(
+          runtime,
+          await loadConfig({ ...emptySources, fragments }, runtime.host),
+          runtime.logger,
+          noWarnings,
+        );
         await tls.start();
         tls.trustAlso([mesh.ca]);
         const streams = tls.secured(runtime.streams, { datacenter: "dc1" });

@@ -6,8 +6,6 @@
  *   ClientCluster: LAN gossip ──alive servers──► ClientRpcStack
  */
 
-import { GossipWarnings } from "../members/gossip-warnings.ts";
-import { ServerWarnings } from "./server-warnings.ts";
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
@@ -28,9 +26,11 @@ import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
+import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { Members } from "../members/members.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import { ClientCluster } from "./cluster.ts";
+import { ServerWarnings } from "./server-warnings.ts";
 import { ClientRpcStack } from "./servers.ts";
 
 export class Client implements Role {

@@ -87,7 +87,10 @@ export class ServerMonitor {
     const unlink = abortWith(parent, cancel);
     const timer =
       failsFast && this.#isOutage
-        ? clock.after(Math.max(0, begun + outageHoldTimeout - clock.monotonic()), () => this.#isOutage && end(read, this.#failure))
+        ? clock.after(
+            Math.max(0, begun + outageHoldTimeout - clock.monotonic()),
+            () => this.#isOutage && end(read, this.#failure),
+          )
         : undefined;
     const onStreaming = (): void => {
       this.#reads.delete(read);

@@ -8,7 +8,15 @@ import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
 import type { ResponseBudget } from "../../limits/response-budget.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
-import { type ByteStream, type Clock, formatAddress, type Logger, type Metrics, type Random, type Streams } from "../../ports/mod.ts";
+import {
+  type ByteStream,
+  type Clock,
+  formatAddress,
+  type Logger,
+  type Metrics,
+  type Random,
+  type Streams,
+} from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../types/errors.ts";

@@ -20,8 +20,6 @@
  * A request that has changed something waits in `sent` until the catalog has it (sync-waiters.ts).
  */
 import { isUnknownTokenError } from "../../acl/denial.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { SyncWarnings } from "./sync-warnings.ts";
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import { catalogSyncTokenOf, type LocalCheck, type LocalService } from "../../api/local.ts";
@@ -43,9 +41,11 @@ import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { NameMap, sameName } from "../../types/names.ts";
 import { deepEqual } from "../../types/same.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
+import { SyncWarnings } from "./sync-warnings.ts";
 
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;

@@ -5,8 +5,7 @@
  * updates a second, all agents send less often (Consul 1.8, sync_coordinate_interval_min and
  * sync_coordinate_rate_target).
  */
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
+
 import type { AgentTokensApi } from "../../api/acl.ts";
 import type { ClusterApi } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
@@ -15,6 +14,8 @@ import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
 
 const intervalMin: Millis = 15_000;
 /** The limit for the whole cluster. */

@@ -19,8 +19,6 @@
  * server, because the servers may have been replaced. `retry_max` limits only the first join.
  */
 
-import type { Problem } from "../../warnings/group.ts";
-import { lanJoinProblems, wanJoinProblems } from "./join-warnings.ts";
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isAutoJoinEntry } from "../../config/discovery-text.ts";
@@ -29,7 +27,9 @@ import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Problem } from "../../warnings/group.ts";
 import { AddressDiscovery, type AddressDiscoveryOptions, discoveryTimeout } from "./discovery.ts";
+import { lanJoinProblems, wanJoinProblems } from "./join-warnings.ts";
 import { potentialVoters } from "./servers.ts";
 
 type PoolKind = "lan" | "wan";

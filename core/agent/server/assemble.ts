@@ -1,7 +1,5 @@
 /** Builds a server's components in dependency order. server.ts starts and connects them. */
 
-import { GossipWarnings } from "../members/gossip-warnings.ts";
-import { ClusterWarnings } from "./cluster-warnings.ts";
 import { disabledAclApi } from "../../api/acl.ts";
 import type { ClusterHealth } from "../../api/autopilot.ts";
 import { Archiver, LocalSnapshotApi } from "../../archive/archive.ts";
@@ -29,11 +27,13 @@ import { ClusterHealthMonitor } from "../leader/health.ts";
 import { NodeIdentityGuard } from "../leader/identities.ts";
 import { Leader } from "../leader/leader.ts";
 import { SessionExpiry } from "../leader/sessions.ts";
+import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { createServerClusterApi } from "./cluster.ts";
+import { ClusterWarnings } from "./cluster-warnings.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";

@@ -13,8 +13,6 @@
  * not after a timeout. (Consul 1.8, agent/router, takes a few minutes longer.)
  */
 
-import type { Problem } from "../../warnings/group.ts";
-import { datacenterUnreachable } from "../../warnings/network.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { DatacenterCoordinates, Member } from "../../api/cluster.ts";
 import type { KeyringRequest, KeyringResponse } from "../../api/keyring.ts";
@@ -35,6 +33,8 @@ import type { Cancel } from "../../types/cancel.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Problem } from "../../warnings/group.ts";
+import { datacenterUnreachable } from "../../warnings/network.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";

@@ -9,7 +9,7 @@
  *   datacenters.ts      requests to remote datacenters
  *   initial-restore.ts  a new cluster that begins with a snapshot
  */
-import { WarningGroup } from "../../warnings/group.ts";
+
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { InternalClusterApi, Member } from "../../api/cluster.ts";
@@ -26,6 +26,7 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { badRequest, messageOf, noLeader, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
+import { WarningGroup } from "../../warnings/group.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Role, RoleOptions } from "../role.ts";

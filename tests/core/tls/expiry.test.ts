@@ -1,7 +1,7 @@
-import { noWarnings, Warnings } from "../../../core/warnings/warnings.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { noMetrics } from "../../../core/ports/mod.ts";
 import { ExpiryMonitor } from "../../../core/tls/expiry.ts";
+import { noWarnings, Warnings } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "../config/host.ts";
 
@@ -55,7 +55,13 @@ describe("the expiry of a certificate", () => {
 
       expiry.follow({ config, rpc: files(cert, cas), https: files(https, cas) }, undefined);
       clock.now = day;
-      assert.equal(warnings.list().map((warning) => warning.code).join(), code);
+      assert.equal(
+        warnings
+          .list()
+          .map((warning) => warning.code)
+          .join(),
+        code,
+      );
 
       expiry.follow({ config, rpc: files(valid, [valid]), https: files(valid, [valid]) }, undefined);
       assert.deepEqual(warnings.list(), []);

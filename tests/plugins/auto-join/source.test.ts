@@ -29,7 +29,13 @@ async function joining(provider: Omit<InternalDiscoveryProvider, "name">, settin
     logger,
     random: constantRandom(),
     config: await loadConfig({ ...emptySources, fragments }, configHost()),
-    cluster: { join, joinQuietly: join, leader: () => "", peers: () => [], members: () => (joined.length > 0 ? [server as never] : []) },
+    cluster: {
+      join,
+      joinQuietly: join,
+      leader: () => "",
+      peers: () => [],
+      members: () => (joined.length > 0 ? [server as never] : []),
+    },
     open: (entry, pool) =>
       openJoinAddressSource(entry, [{ name: "mine", ...provider }], { runtime: { clock } as unknown as Runtime, logger, pool }),
     onExhausted() {},

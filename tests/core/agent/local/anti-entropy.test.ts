@@ -1,4 +1,3 @@
-import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { AntiEntropy } from "../../../../core/agent/local/anti-entropy.ts";
 import { checkKey, LocalState, serviceKey } from "../../../../core/agent/local/local.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
@@ -7,6 +6,7 @@ import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/ca
 import { requireValidCommand } from "../../../../core/catalog/model/validate-command.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields as check, serviceFields as service } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

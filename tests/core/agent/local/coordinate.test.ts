@@ -1,11 +1,11 @@
 /** How often an agent sends its coordinate. */
 
-import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 

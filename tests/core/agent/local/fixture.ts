@@ -1,6 +1,5 @@
 /** An agent's registrations, checks, files and anti-entropy with a real catalog. */
 
-import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { MemoryFileStore } from "../../../../adapters/shared/memory.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
@@ -18,6 +17,7 @@ import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/telemetry.ts";
 import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noPluginTypes } from "../checks/script.ts";
@@ -152,7 +152,14 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const [log, state, hooks] = [[] as string[], new LocalState(clock), createHooks(() => {})];
   const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log) };
   const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
-  const sync = new AntiEntropy({ ...ports, warnings: noWarnings, node: () => node, cluster, store: servers.store, tokens: { get: (kind) => kind } });
+  const sync = new AntiEntropy({
+    ...ports,
+    warnings: noWarnings,
+    node: () => node,
+    cluster,
+    store: servers.store,
+    tokens: { get: (kind) => kind },
+  });
   const persisted = createLocalPersistence({ ...ports, files: disk, crypto });
   const local = new Registrations({
     pluginTypes: noPluginTypes,
