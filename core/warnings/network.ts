@@ -238,6 +238,7 @@ export const udpPartlyBlocked: WarningType = {
   summary: "Some members answer gossip over TCP but not over UDP.",
   remedy: "Allow UDP between this agent and those members on the gossip port (by default 8301, and 8302 for the WAN pool).",
   delay: 60_000,
+  causedBy: [udpBlocked],
 };
 
 // Other datacenters.

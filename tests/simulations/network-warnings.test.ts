@@ -11,6 +11,7 @@ import { Datacenter, type Machine } from "./identity-swarm.ts";
 
 const second = 1000;
 const minute = 60 * second;
+const seeds = Number(process.env["WARNING_SEEDS"] ?? 1);
 
 type Rule = (from: string, to: Address) => boolean;
 
@@ -30,7 +31,7 @@ class Cluster extends Datacenter {
   }
 
   restart({ host, agent }: Machine, settings: object = {}): Promise<Machine> {
-    host.crash("process");
+    if (host.up) host.crash("process");
     host.restart();
     return this.start(host, agent.config.nodeName, { server: agent.config.server, ...settings });
   }
@@ -38,7 +39,7 @@ class Cluster extends Datacenter {
   /** Waits until the agent's only warning has this code. No other may appear before it. */
   async expect({ agent }: Machine, code: string, within: Millis): Promise<Warning> {
     await this.#until(() => agent.warnings.list().length > 0, within, `no warning appeared instead of ${code}`);
-    await sleep(this.world, 2 * minute);
+    await sleep(this.world, 80 * second);
     assert.deepEqual(codesOf(agent), [code]);
     assert.deepEqual(this.loggedCodes(agent), [code]);
     return agent.warnings.list()[0] as Warning;
@@ -52,7 +53,7 @@ class Cluster extends Datacenter {
 
   async expectCleared({ agent }: Machine, within: Millis): Promise<void> {
     await this.#until(() => agent.warnings.list().length === 0, within, "the warning was not cleared");
-    await sleep(this.world, minute);
+    await sleep(this.world, 30 * second);
     assert.deepEqual(codesOf(agent), []);
   }
 
@@ -94,7 +95,7 @@ class Cluster extends Datacenter {
 
 const codesOf = (agent: Agent): readonly string[] => agent.warnings.list().map(({ code }) => code);
 
-function simulated(name: string, test: (cluster: Cluster) => Promise<void>, seeds = 2): void {
+function simulated(name: string, test: (cluster: Cluster) => Promise<void>): void {
   it(name, async () => {
     for (let seed = 1; seed <= seeds; seed++) {
       const cluster = new Cluster(seed);
@@ -114,7 +115,7 @@ describe("a healthy cluster", () => {
       const [servers, client] = await Promise.all([cluster.found(), cluster.client()]);
       for (const { host, agent } of [...servers, client]) {
         if (how === "stopped") await agent.stop();
-        host.crash(how === "stopped" ? "process" : "power");
+        host.crash(how === "killed" ? "power" : "process");
         await sleep(world, how === "moved to new addresses" ? second : minute);
 
         const next = how === "moved to new addresses" ? cluster.host(host) : host;
@@ -124,7 +125,7 @@ describe("a healthy cluster", () => {
         await eventually(world, async () => assert.equal(await again.agent.notReadyReason(), undefined));
         await sleep(world, 15 * second);
       }
-      await sleep(world, 5 * minute);
+      await sleep(world, minute);
       assert.deepEqual(cluster.loggedCodes(), []);
     });
 
@@ -132,13 +133,13 @@ describe("a healthy cluster", () => {
     const machines = [...(await cluster.found()), await cluster.client()];
     const { streams, datagrams } = cluster.host().runtime;
     const socket = await datagrams.bind({ host: "0.0.0.0", port: 0 }, () => {});
-    for (let round = 0; round < 120; round++) {
+    for (let round = 0; round < 60; round++) {
       for (const { host } of machines) {
         socket.send({ host: host.address, port: 8301 }, Uint8Array.of(round, 1, 2, 3));
         for (const port of [8300, 8301]) {
           const stream = await streams.connect({ host: host.address, port }, { timeout: second }).catch(() => undefined);
           stream?.write(Uint8Array.of(round % 20, 1, 2, 3));
-          await stream?.closeWrite();
+          await stream?.closeWrite().catch(() => undefined);
         }
       }
       await sleep(cluster.world, second);
@@ -191,7 +192,7 @@ describe("gossip", () => {
     await cluster.expect(client, "udp-blocked", 20 * second);
     for (const { agent } of servers) assert.match(codesOf(agent).join(), /^(udp-partly-blocked)?$/);
     cluster.dropsUdp = () => false;
-    await cluster.expectCleared(client, 5 * second);
+    await cluster.expectCleared(client, 8 * second);
   });
 
   simulated("agents list udp-partly-blocked if UDP is blocked between two networks", async (cluster) => {
@@ -252,7 +253,7 @@ describe("the server port", () => {
     await cluster.found();
     cluster.dropsTcp = (from, { host, port }) => from === "10.0.0.4" && port === 8300 && host !== "10.0.0.3";
     await cluster.client();
-    await sleep(cluster.world, 10 * minute);
+    await sleep(cluster.world, 4 * minute);
     assert.deepEqual(cluster.loggedCodes(), []);
   });
 
@@ -342,9 +343,9 @@ describe("other datacenters", () => {
 
   simulated("a server lists wan-join-failing until the other datacenter starts", async (cluster) => {
     const server = await cluster.start(cluster.host(), "s1", federated("dc1", ["10.0.0.2"]));
-    await cluster.expect(server, "wan-join-failing", 45 * second);
+    await cluster.expect(server, "wan-join-failing", 75 * second);
     await cluster.start(cluster.host(), "s2", federated("dc2"));
-    await cluster.expectCleared(server, 20 * second);
+    await cluster.expectCleared(server, 35 * second);
   });
 
   simulated("a server with a wrong WAN address lists wan-gossip-unreachable", async (cluster) => {

@@ -77,11 +77,14 @@ export class GossipWarnings {
       return [{ type: kind === "lan" ? gossipUnreachable : wanGossipUnreachable, cause }];
     }
 
-    const tcpOnly = recentProbes.filter(({ isTcpOnly }) => isTcpOnly);
+    const answersOverUdpNow = (name: string): boolean => !recentProbes.findLast(({ target }) => target === name)?.isTcpOnly;
+    const tcpOnly = recentProbes.filter(({ target, isTcpOnly }) => isTcpOnly && !answersOverUdpNow(target));
     const names = [...new Set(tcpOnly.map(({ target }) => target))].sort().join(", ");
     const cause = `Probes from port ${port} were answered only over TCP by ${names}`;
-    if (kind === "lan" && isUdpBlocked(reachability)) return [{ type: udpBlocked, cause }];
-    return tcpOnly.length >= tcpOnlyRecentMin ? [{ type: udpPartlyBlocked, cause, subject: kind.toUpperCase() }] : [];
+    const problems: Problem[] = [];
+    if (kind === "lan" && isUdpBlocked(reachability)) problems.push({ type: udpBlocked, cause });
+    if (tcpOnly.length >= tcpOnlyRecentMin) problems.push({ type: udpPartlyBlocked, cause, subject: kind.toUpperCase() });
+    return problems;
   }
 
   /**

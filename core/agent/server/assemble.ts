@@ -121,9 +121,9 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     raft,
     requests,
   });
-  const { warnings } = options;
+  const { warnings, onFullSyncNeeded: onReconnected } = options;
   const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
-  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap });
+  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
   return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, clusterWarnings };
 }
 

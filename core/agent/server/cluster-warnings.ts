@@ -30,6 +30,8 @@ import type { RaftNode } from "./raft/raft-node.ts";
 
 /** After this time, gossip in a small pool would have reported a stopped server as failed. */
 const lastingFailureMin: Millis = 15_000;
+/** After a power failure, the others take this long to give up on a server's earlier process. */
+const oldConnectionMax: Millis = 20_000;
 /** Messages that a leader sent before it stopped may arrive this long after its link has failed. */
 const lateMessageMax: Millis = 1000;
 
@@ -42,6 +44,8 @@ export interface ClusterWarningsOptions {
   readonly peers: Pick<Peers, "addressOf" | "failureOf" | "hasCallers" | "isConnected">;
   readonly raft: Pick<RaftNode, "hasData" | "lastContact" | "leader" | "servers" | "voteRejectReason">;
   readonly bootstrap: Pick<Bootstrap, "waitReason">;
+  /** Called when this server reaches a leader again after a lasting problem. */
+  readonly onReconnected: () => void;
 }
 
 export class ClusterWarnings {
@@ -49,6 +53,8 @@ export class ClusterWarnings {
   readonly #group: WarningGroup;
   /** The other servers that gossip knows, with any status. */
   #others: readonly ServerMember[] = [];
+  /** Since when this server has been without a leader that it can reach. */
+  #leaderlessSince: Millis | undefined;
 
   constructor(options: ClusterWarningsOptions) {
     this.#options = options;
@@ -63,7 +69,14 @@ export class ClusterWarnings {
 
   /** Called once a second. */
   update(): void {
-    this.#group.set([...this.#connectionProblems(), ...this.#downServers(), ...this.#leaderProblems()]);
+    const { clock, onReconnected } = this.#options;
+    const leaderProblems = this.#leaderProblems();
+    this.#group.set([...this.#connectionProblems(), ...this.#downServers(), ...leaderProblems]);
+
+    const now = clock.monotonic();
+    const since = this.#leaderlessSince ?? now;
+    this.#leaderlessSince = leaderProblems.length > 0 ? since : undefined;
+    if (leaderProblems.length === 0 && now - since >= lastingFailureMin) onReconnected();
   }
 
   /**
@@ -89,9 +102,10 @@ export class ClusterWarnings {
     for (const { id, name } of alive) {
       const failure = peers.failureOf(id);
       if (failure === undefined) continue;
-      const isIdTaken = /node ID \S+ is in use/.test(messageOf(failure.error));
-      const type = isIdTaken ? nodeIdConflict : tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing });
-      problems.push({ type: type ?? peerUnreachable, cause: this.#describeFailure(id), subject: name });
+      const cause = this.#describeFailure(id);
+      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing }) ?? peerUnreachable;
+      const isIdTaken = /node ID \S+ is in use/.test(cause) && this.#failedFor(id) >= oldConnectionMax;
+      problems.push(isIdTaken ? { type: nodeIdConflict, cause } : { type, cause, subject: name });
     }
 
     if (!peers.hasCallers && alive.some(({ id }) => peers.isConnected(id)))
