@@ -16,6 +16,7 @@ import { GossipDriver } from "../swim/driver.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
+import type { Reachability } from "../swim/swim.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";
@@ -113,6 +114,8 @@ export interface Pool {
   probeNow(name: string): void;
   /** False while other members are alive, and none has probed this one at its present address. */
   isAddressAccepted(): boolean;
+  /** Undefined before the start, and once this member leaves, because nobody probes it then. */
+  reachability(): Reachability | undefined;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
@@ -391,6 +394,10 @@ class GossipPool implements Pool {
 
   isAddressAccepted(): boolean {
     return this.#running().swim.wasProbed || this.#alive().size === 0;
+  }
+
+  reachability(): Reachability | undefined {
+    return this.#knownAtLeave === undefined ? this.#machine?.swim.reachability : undefined;
   }
 
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {

@@ -19,7 +19,7 @@ import { LruCache } from "../../limits/lru-cache.ts";
 import { isRetryElsewhereError } from "../../limits/request-limit-errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { PermissionWatches } from "./caller-watches.ts";
@@ -49,6 +49,8 @@ export interface RemoteResolverOptions extends CallerFactoryOptions {
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
   /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
   readonly checkServers: () => Promise<ServerAvailability>;
+  /** Returns why no server can be reached, if that is known. It explains a lookup that times out. */
+  readonly outageCause?: () => AgentError | undefined;
 }
 
 interface Entry {
@@ -175,7 +177,8 @@ export class RemoteResolver implements Resolver {
     if (isRetryElsewhereError(cause)) throw cause;
     if (mayBeOutage && downPolicy === "allow" && (await this.#availabilityAfter(cause)) === "down")
       return this.#callers.withoutRules("allow");
-    const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without servers`;
+    const knownCause = hasErrorCode(cause, "timeout") ? this.#options.outageCause?.() : undefined;
+    const message = `${uncheckedTokenPrefix} (${messageOf(knownCause ?? cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
   }
 

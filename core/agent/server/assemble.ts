@@ -27,11 +27,13 @@ import { ClusterHealthMonitor } from "../leader/health.ts";
 import { NodeIdentityGuard } from "../leader/identities.ts";
 import { Leader } from "../leader/leader.ts";
 import { SessionExpiry } from "../leader/sessions.ts";
+import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { createServerClusterApi } from "./cluster.ts";
+import { ClusterWarnings } from "./cluster-warnings.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";
@@ -119,7 +121,10 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     raft,
     requests,
   });
-  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap };
+  const { warnings, onFullSyncNeeded: onReconnected } = options;
+  const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
+  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, clusterWarnings };
 }
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
@@ -217,6 +222,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     requests,
     requestLimiter,
     refusals,
+    isolationReason: () => consensus.clusterWarnings.isolationReason,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>

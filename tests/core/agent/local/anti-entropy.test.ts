@@ -6,6 +6,7 @@ import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/ca
 import { requireValidCommand } from "../../../../core/catalog/model/validate-command.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields as check, serviceFields as service } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -87,6 +88,7 @@ async function running(seed: (state: LocalState, catalog: FakeCatalog) => void =
   const catalog = new FakeCatalog();
   seed(state, catalog);
   const sync = new AntiEntropy({
+    warnings: noWarnings,
     tokens: { get: (kind) => kind },
     state,
     clock,
