@@ -15,6 +15,7 @@
  *   local/, checks/       the services and checks of this agent, and running the checks
  *   acl/                  ACL enforcement
  *   cache/, events/       the agent cache, and user events
+ *   cluster-warnings/     the warnings of the other agents
  *   extension.ts          for plugins that extend a server
  *   internal.ts           the internals that built-in features use
  *
@@ -55,6 +56,7 @@ import { proconsulVersion } from "../version.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
+import { ClusterWarnings } from "./cluster-warnings/cluster-warnings.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
 import { Events } from "./events/events.ts";
@@ -129,6 +131,7 @@ export class Agent implements AgentApi {
   readonly autopilot: Role["autopilot"];
   readonly hooks: Hooks;
   readonly warnings: Warnings;
+  readonly clusterWarnings: ClusterWarnings;
 
   readonly #dependencies: AgentDependencies;
   readonly #logger: Logger;
@@ -191,6 +194,7 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     this.snapshots = snapshots;
     this.keyring = keyring;
+    this.clusterWarnings = new ClusterWarnings({ clock, random: random.fork("warnings"), agent: this, role: this.#role });
 
     const persisted =
       config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
@@ -546,6 +550,8 @@ export class Agent implements AgentApi {
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
+      onDirectMessage: (from, payload) => this.clusterWarnings.receive(from, payload),
+      agentRpcMethods: () => this.clusterWarnings.rpcMethods(),
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onFullSyncNeeded: () => {
@@ -624,6 +630,7 @@ export class Agent implements AgentApi {
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
+    this.clusterWarnings.tick();
   }
 
   #configureMetrics(sinks: readonly MetricListener[]): void {

@@ -18,6 +18,7 @@ import type { AgentConfig } from "../config/config.ts";
 import type { CacheBudget } from "../limits/cache-budget.ts";
 import type { InternalContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
+import type { RpcMethod } from "../plugin/server.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
@@ -46,6 +47,8 @@ export interface Role {
    * is too large.
    */
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void>;
+  /** Sends a direct message in the LAN pool (core/serf/pool.ts). */
+  sendDirect(to: readonly Member[], payload: Bytes): void;
   /** Comes after the setup of the plugins, so their extensions are known. */
   start(): Promise<void>;
   /**
@@ -106,6 +109,9 @@ export interface RoleOptions {
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;
+  readonly onDirectMessage: (from: string, payload: Bytes) => void;
+  /** The methods that the agent adds to the server port. Called when a server starts. */
+  readonly agentRpcMethods: () => readonly RpcMethod[];
   /** Called when the leader changes. The leader is "ip:port", or undefined if there is none. */
   readonly onLeaderChanged: (leader: string | undefined) => void;
   /**

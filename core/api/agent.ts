@@ -25,6 +25,7 @@ import type { AutopilotApi } from "./autopilot.ts";
 import type { CacheApi } from "./cache.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
+import type { ClusterWarningsApi } from "./cluster-warnings.ts";
 import type { AutoJoinResult } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
@@ -68,6 +69,8 @@ export interface AgentApi {
   readonly autopilot: AutopilotApi;
   /** The current problems of this agent. Built-in features raise their own here. */
   readonly warnings: WarningSink & { list(): readonly Warning[] };
+  /** The current problems of all agents of this datacenter. */
+  readonly clusterWarnings: ClusterWarningsApi;
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
    * falls too far behind gets a `reset`, the state, and `ready` (docs/guides/changes.md). Throws

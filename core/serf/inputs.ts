@@ -21,6 +21,8 @@ export type SerfInput =
   | CallFragment
   /** Sends an event to everyone. The caller has checked its encoded size. */
   | { readonly kind: "userEvent"; readonly name: string; readonly payload: Bytes; readonly coalesce: boolean }
+  /** Sends a message to some members, which do not pass it on. It may be lost or arrive twice. */
+  | { readonly kind: "direct"; readonly to: readonly Member[]; readonly payload: Bytes }
   /** Given after a join, so that nobody takes an older leave intent of this member for news. */
   | { readonly kind: "joinIntent" }
   /** The first step of leaving. */
@@ -49,6 +51,8 @@ export type SerfEvent =
   | CallFragment
   | { readonly kind: MemberEventKind; readonly member: Member }
   | { readonly kind: "user"; readonly name: string; readonly payload: Bytes; readonly time: number; readonly coalesce: boolean }
+  /** A direct message from a member that is known. Any holder of the key can forge `from`. */
+  | { readonly kind: "direct"; readonly from: string; readonly payload: Bytes }
   /** A query that Serf does not answer itself. */
   | { readonly kind: "query"; readonly name: string; readonly payload: Bytes; readonly from: string; readonly time: number }
   | { readonly kind: "response"; readonly token: number; readonly from: string; readonly payload: Bytes }

@@ -117,6 +117,11 @@ export interface Pool {
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
   call(member: string, request: Bytes): Promise<CallOutcome>;
+  /**
+   * Sends a message of a few hundred bytes to some members, which get the event `direct`. It is not
+   * gossiped, and may be lost or arrive twice. It goes over TCP while UDP seems to be blocked.
+   */
+  sendDirect(to: readonly Member[], payload: Bytes): void;
   /** Asks all members. Resolves to their answers when the time is up, or when all have answered. */
   query(name: string, payload: Bytes | undefined, options?: QueryOptions): Promise<readonly NodeResponse[]>;
   /**
@@ -427,6 +432,15 @@ class GossipPool implements Pool {
 
   call(member: string, request: Bytes): Promise<CallOutcome> {
     return this.#stopped ? Promise.resolve({ kind: "unreached" }) : this.#calls.call(member, request);
+  }
+
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    const machine = this.#running();
+    this.#feed({ kind: "direct", to, payload });
+    if (this.#stopped || !machine.swim.probeNeededStream) return;
+
+    const message = machine.encodeDirect(payload);
+    for (const { address, port } of to) void this.#driver.sendUserByStream({ host: address, port }, message);
   }
 
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {

@@ -8,7 +8,7 @@
  *
  * The fragments of calls (calls.ts) look like queries and answers, but concern two members only.
  * They leave the clock alone: if it ran ahead at those two, they would drop the others' queries as
- * old.
+ * old. The same holds for direct messages, which look like queries and get no answer.
  */
 
 import { formatIp } from "../go/ip.ts";
@@ -31,6 +31,7 @@ import {
   keyOperationsByQueryName,
 } from "./keys.ts";
 import type { LamportClock } from "./lamport.ts";
+import type { Member } from "./member.ts";
 import type { SerfMembers } from "./members.ts";
 import { type Query, type QueryResponse, queryFlags, type Relay, responseFlags } from "./messages.ts";
 import { passesFilters, QueryRing, queryKey } from "./query-ring.ts";
@@ -41,6 +42,7 @@ import { encodeNameConflictResponse, encodeSerf } from "./wire.ts";
  */
 const queryBytesMax = 1024;
 const callQuery = "proconsul:call";
+const directQuery = "proconsul:direct";
 const nanosPerMilli = 1_000_000;
 /**
  * The maximum number of key changes that are being stored at the same time. Only members that have
@@ -144,6 +146,35 @@ export class Queries {
     );
   }
 
+  /**
+   * Also sends each message through one random other member, because a firewall may separate this
+   * member from the receivers alone.
+   */
+  sendDirect(receivers: readonly Member[], payload: Bytes): void {
+    const { members, config, random, send, addressOf } = this.#options;
+    const excluded = new Set([config.name, ...receivers.map(({ name }) => name)]);
+    const relays = members.alive().filter(({ name, protocolMax }) => protocolMax >= relayProtocol && !excluded.has(name));
+    const inner = this.encodeDirect(payload);
+
+    for (const { name, address: host, port } of receivers) {
+      send({ host, port }, inner);
+      const address = addressOf(name);
+      if (address === undefined || relays.length === 0) continue;
+      const relay = relays[randomBelow(random, relays.length)] as Member;
+      send({ host: relay.address, port: relay.port }, encodeSerf({ kind: "relay", address, port, node: name, inner }));
+    }
+  }
+
+  encodeDirect(payload: Bytes): Bytes {
+    const flags = queryFlags.noBroadcast;
+    return encodeSerf({ ...this.#origin(), id: callIdMin, flags, relayFactor: 0, timeout: 0, name: directQuery, payload });
+  }
+
+  #onDirect({ sourceNode: from, payload = emptyBytes }: Query): void {
+    const isKnown = this.#options.members.get(from) !== undefined;
+    if (isKnown && payload.length <= queryBytesMax) this.#options.emit({ kind: "direct", from, payload });
+  }
+
   #origin(): Pick<Query, "kind" | "time" | "address" | "port" | "sourceNode" | "filters"> {
     const { clock, address, port, config } = this.#options;
     return { kind: "query", time: clock.time, address, port, sourceNode: config.name, filters: undefined };
@@ -157,6 +188,10 @@ export class Queries {
   receive(query: Query, content: Bytes): void {
     if (query.name === callQuery) {
       this.#onFragment("request", query.sourceNode, query);
+      return;
+    }
+    if (query.name === directQuery) {
+      this.#onDirect(query);
       return;
     }
     if (!this.#options.clock.witness(query.time) || !this.#ring.admit(query, this.#options.clock.time)) return;

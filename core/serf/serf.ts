@@ -220,6 +220,9 @@ export class SerfMachine implements GossipMachine {
       case "fragment":
         this.#queries.sendFragment(input);
         break;
+      case "direct":
+        this.#queries.sendDirect(input.to, input.payload);
+        break;
       case "keysStored":
         this.#queries.keysStored(input.change, input.error);
         break;
@@ -252,6 +255,11 @@ export class SerfMachine implements GossipMachine {
 
   acceptPing(ping: Ping): boolean {
     return this.#swim.acceptPing(ping);
+  }
+
+  /** Encodes what the input `direct` sends in a datagram, for an owner that uses a stream. */
+  encodeDirect(payload: Bytes): Bytes {
+    return this.#queries.encodeDirect(payload);
   }
 
   #refuseAlive(member: Member): string | undefined {

@@ -347,6 +347,15 @@ export class GossipDriver {
     }
   }
 
+  /** Sends a user message over a stream. Never rejects: the message may be lost, like a datagram. */
+  async sendUserByStream(to: Address, payload: Bytes): Promise<void> {
+    try {
+      await this.#exchange(to, { kind: "user", payload }, this.#streamTimeout);
+    } catch (error) {
+      this.#ports.logger.log("debug", `memberlist: Failed to send a message to ${formatAddress(to)}: ${messageOf(error)}`);
+    }
+  }
+
   async #serve(request: StreamRequest): Promise<void> {
     if (request.kind === "ping") {
       this.#step({ kind: "streamProbe", sequence: request.ping.sequence, outcome: await this.#pingByStream(request) });

@@ -93,6 +93,7 @@ export class Probe {
   #running: Running | undefined;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #sequence = 0;
+  #neededStream = false;
   readonly #urgent = new Set<string>();
   /**
    * By the sequence number of this member's own ping. All relays live equally long, so the first
@@ -118,6 +119,11 @@ export class Probe {
   /** True while a probe waits for its answer. */
   get isWaiting(): boolean {
     return this.#running !== undefined;
+  }
+
+  /** True if the last probe that succeeded did so only over a stream. UDP is probably blocked. */
+  get neededStream(): boolean {
+    return this.#neededStream;
   }
 
   wake(now: Millis): void {
@@ -179,6 +185,7 @@ export class Probe {
       const roundTrip = Math.max(0, receivedAt - running.sentAt);
       this.#options.delegate.acked(running.target, roundTrip, ack.payload);
     }
+    this.#neededStream = false;
     this.#succeed(now, running);
   }
 
@@ -308,6 +315,7 @@ export class Probe {
         "warn",
         `memberlist: Was able to connect to ${running.target.name} but other probes failed, network may be misconfigured`,
       );
+      this.#neededStream = true;
       this.#succeed(now, running);
       return;
     }

@@ -208,6 +208,11 @@ export class SwimMachine implements GossipMachine {
     return this.#membership.wasProbed;
   }
 
+  /** Like {@link Probe.neededStream}. */
+  get probeNeededStream(): boolean {
+    return this.#probe.neededStream;
+  }
+
   /** Like {@link Membership.isNameDisputed}. */
   get isNameDisputed(): boolean {
     return this.#membership.isNameDisputed;

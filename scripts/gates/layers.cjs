@@ -59,7 +59,7 @@ const layers = {
     ["core/agent/cache", "core/agent/events", "core/agent/members"],
     ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
     ["core/agent/client", "core/agent/server/raft", "core/agent/server/subscriptions"],
-    ["core/agent/server"],
+    ["core/agent/server", "core/agent/cluster-warnings"],
     ["core/agent"],
   ],
   plugins: [

@@ -84,6 +84,7 @@ describe("the recorded calls of Consul 1.21", () => {
     const replay = new Replay({
       "*: body.*Tags.proconsul": "our agents know each other by it",
       "*: body.*Tags.proconsul_start": "a new leader learns by it that an agent has restarted",
+      "*: body.*Tags.proconsul_warnings": "it marks the agents that report their warnings",
       "*: body.*Tags.grpc_tls_port": "there is no gRPC port for Envoy",
       "*: body.*Tags.*port": "the agents have free ports",
       "*: body.*Port": "the agents have free ports",

@@ -48,7 +48,7 @@ describe("consul agent -dev", () => {
     const { stdout } = await agent.consul(["members", "-detailed"]);
     assert.match(
       stdout,
-      /acls=0,ap=default,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
+      /acls=0,ap=default,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,proconsul_warnings=1,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
     );
   });
 

@@ -9,7 +9,7 @@
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
-import type { InternalClusterApi } from "../../api/cluster.ts";
+import type { InternalClusterApi, Member } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
@@ -117,6 +117,10 @@ export class Client implements Role {
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.#servers.store.fireEvent(name, payload, where);
+  }
+
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    this.#members.lan?.sendDirect(to, payload);
   }
 
   async start(): Promise<void> {

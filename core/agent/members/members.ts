@@ -36,7 +36,7 @@ import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
 import { type ServerMember, serverOf, serversAmong } from "./servers.ts";
-import { clientTags, defaultCoordinate, nameInPool, serverTags, standaloneMember, startTag } from "./tags.ts";
+import { clientTags, defaultCoordinate, nameInPool, serverTags, standaloneMember, startTag, warningsTag } from "./tags.ts";
 
 /** The prefix of user events' names in the pool. */
 const userEventPrefix = "consul:event:";
@@ -57,6 +57,8 @@ export interface MembersOptions {
   readonly agentLogger: Logger;
   /** Answers the calls of other members of the LAN pool. */
   readonly onCall?: PoolOptions["onCall"];
+  /** Called for a direct message from another member of the LAN pool. */
+  readonly onDirectMessage?: (from: string, payload: Bytes) => void;
 }
 
 export interface MemberEvents {
@@ -311,7 +313,7 @@ export class Members {
       ...this.#options,
       kind,
       files: this.#files,
-      tags: { ...this.#tags(kind), ...(kind === "lan" && { [startTag]: start }) },
+      tags: { ...this.#tags(kind), ...(kind === "lan" && { [startTag]: start, [warningsTag]: "1" }) },
       keys: this.#keyrings[kind],
       onEvent: (event) => (kind === "lan" ? this.#onLanEvent(event) : this.#onWanEvent(event)),
     };
@@ -324,6 +326,7 @@ export class Members {
   #onLanEvent(event: PoolEvent): void {
     if ("member" in event) this.#onMember(event.member, event.kind);
     else if (event.kind === "user") this.#onUserEvent(event.name, event.payload, event.time);
+    else if (event.kind === "direct") this.#options.onDirectMessage?.(event.from, event.payload);
   }
 
   #onMember(member: Member, change: MemberEventKind): void {

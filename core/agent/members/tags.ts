@@ -14,6 +14,9 @@ export const defaultCoordinate: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], er
 /** The tag with the time at which an agent joined the LAN pool, in seconds since 1970. */
 export const startTag = "proconsul_start";
 
+/** The tag of the agents that report their warnings to the servers, and of servers that take them. */
+export const warningsTag = "proconsul_warnings";
+
 export interface BoundPorts {
   readonly server: number;
   readonly serfWan: number;

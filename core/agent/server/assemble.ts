@@ -68,7 +68,7 @@ export function assembleServer(options: RoleOptions, logger: Logger, network: Se
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
 function createConsensus(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined) {
-  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
+  const { runtime, storage, tls, config, currentConfig, nodeId, createPool } = options;
   const { clock, crypto, random } = runtime;
   const { datacenter } = config;
   const sockets = createPool !== undefined;
@@ -81,7 +81,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     return secured && network?.createClientServers({ ...settings, streams: secured, responses });
   };
 
-  const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
+  const members = new Members({ ...options, logger, agentLogger: options.logger });
   const datacenters = new DatacenterRouter({
     compression: runtime.compression,
     clock,

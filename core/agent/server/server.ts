@@ -166,7 +166,7 @@ class Server implements Role {
     const { catalog, store, lag, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
     store.refuseRestores(extensions(restoreBlockers)[0]);
-    const methods = extensions(rpcMethods);
+    const methods = [...this.#options.agentRpcMethods(), ...extensions(rpcMethods)];
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
     const { handlers } = this.rpc;
@@ -198,6 +198,10 @@ class Server implements Role {
     this.requestLimiter.admitMethod("Internal.EventFire");
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
+  }
+
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    this.#components.members.lan?.sendDirect(to, payload);
   }
 
   /** Resolves when the catalog accepts writes, and the leader routines have started. */

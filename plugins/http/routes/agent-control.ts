@@ -19,7 +19,7 @@ import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
 import { agentPluginsRoute } from "./agent-plugins.ts";
-import { agentWarningsRoute } from "./agent-warnings.ts";
+import { agentWarningsRoute, memberWarningsRoute } from "./agent-warnings.ts";
 import { memberFilter } from "./filters.ts";
 import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
 import { prometheusContentType, prometheusText } from "./prometheus.ts";
@@ -33,6 +33,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     ...memberFailureEvidenceRoutes(context),
     agentPluginsRoute(context),
     agentWarningsRoute(context),
+    memberWarningsRoute(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",

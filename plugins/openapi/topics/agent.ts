@@ -82,6 +82,25 @@ export const warning = object({
   Consequences: [list(string), "The codes of the current problems that this one causes, and that are not listed."],
 });
 
+const memberWarnings = object({
+  Nodes: [
+    list(
+      object({
+        Node: string,
+        Local: [boolean, "True for the agent that answers."],
+        Server: boolean,
+        HealthOutOfDate: [boolean, "True if the agent cannot update the catalog, which so has old results of its checks."],
+        OutOfDateReason: [string, "The summary of the warning that causes this. Otherwise empty."],
+        Warnings: [list(warning), "`Subject`, `Cause` and `Consequences` are empty where the details are not available."],
+      }),
+    ),
+    "The live agents that have warnings, by name.",
+  ],
+  Unsupported: [list(string), "The live agents that report no warnings, because they run Consul or Proconsul 1.0.0-rc.2."],
+  Unknown: [list(string), "The live agents whose warnings could not be read."],
+  Error: [string, "Why the warnings of `Unknown` could not be read. Otherwise empty."],
+});
+
 const toRead = "`agent:read` for the agent's node.";
 const toWrite = "`agent:write` for the agent's node.";
 const wan = queryParameter(
@@ -283,6 +302,12 @@ export const diagnosticsTopic: OperationGroup = {
       summary: "List the agent's warnings",
       acl: toRead,
       responses: { 200: jsonResponse(list(warning), "The current problems of this agent, the most important one first.") },
+    },
+    "GET /v1/agent/members/warnings": {
+      summary: "List the warnings of all agents",
+      description: "Covers this agent's datacenter, and needs no leader. It changes no health status.",
+      acl: "`node:read` for each node. The details of a warning need `agent:read`, and only this agent and servers give them.",
+      responses: { 200: jsonResponse(memberWarnings, "The agents that have warnings, and those about which nothing is known.") },
     },
     "GET /v1/agent/host": {
       summary: "Read facts about the machine",

@@ -141,6 +141,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
     plugins: () => [],
+    clusterWarnings: { list: notServed },
   } satisfies AgentApi & { config: AgentConfig };
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
   const logFollow: LogMonitor = {

@@ -1,0 +1,85 @@
+/**
+ * Sends an agent's warnings to the servers, at a fixed interval that grows with the size of the
+ * cluster. A change is never sent early, so flapping adds no load. An agent that has had no warning
+ * for a while sends nothing.
+ */
+import type { Member } from "../../api/cluster.ts";
+import { type Random, randomBetween, shuffle } from "../../ports/random.ts";
+import type { Bytes } from "../../types/bytes.ts";
+import type { Millis } from "../../types/ids.ts";
+import { startTag, warningsTag } from "../members/tags.ts";
+import { encodeReport, type ReportedWarning } from "./report.ts";
+
+/** Each server gets this many reports, if all agents have warnings. */
+export const reportsPerSecondMax = 100;
+const intervalMin: Millis = 3000;
+/** A report outlives the loss of the next two, and a short pause of its sender. */
+const intervalsPerLifetime = 3.5;
+const lifetimeMin: Millis = 30_000;
+/** Any member can claim to be a server. */
+const receiversMax = 16;
+
+export interface ReportSenderOptions {
+  readonly random: Random;
+  readonly self: () => Member;
+  readonly members: () => readonly Member[];
+  readonly send: (to: readonly Member[], payload: Bytes) => void;
+}
+
+export class ReportSender {
+  readonly #options: ReportSenderOptions;
+  /** Undefined while there is nothing to report. */
+  #nextAt: Millis | undefined;
+  /** Until then, a server may hold a report with warnings, and so needs an empty one. */
+  #expiresAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ReportSenderOptions) {
+    this.#options = options;
+  }
+
+  /** Called once a second with the current warnings. */
+  tick(now: Millis, warnings: readonly ReportedWarning[]): void {
+    if (warnings.length === 0 && now >= this.#expiresAt) {
+      this.#nextAt = undefined;
+      return;
+    }
+
+    // The random start spreads the reports of agents that have lost their servers together.
+    this.#nextAt ??= now + randomBetween(this.#options.random, 0, reportInterval(this.#alive().length));
+    if (now >= this.#nextAt) this.#send(now, warnings);
+  }
+
+  #send(now: Millis, warnings: readonly ReportedWarning[]): void {
+    const { random, send } = this.#options;
+    const self = this.#options.self();
+    const alive = this.#alive();
+    const interval = reportInterval(alive.length);
+    const lifetime = Math.max(lifetimeMin, intervalsPerLifetime * interval);
+    this.#nextAt = now + interval;
+    if (warnings.length > 0) this.#expiresAt = now + lifetime;
+
+    const servers = alive.filter((member) => isServer(member) && reportsWarnings(member) && member.name !== self.name);
+    const receivers = shuffle(random, servers).slice(0, receiversMax);
+    if (receivers.length > 0) send(receivers, encodeReport({ start: startOf(self), lifetime, warnings }));
+  }
+
+  #alive(): readonly Member[] {
+    return this.#options.members().filter(({ status }) => status === "alive");
+  }
+}
+
+export function reportInterval(memberCount: number): Millis {
+  return Math.max(intervalMin, (1000 * memberCount) / reportsPerSecondMax);
+}
+
+export function isServer({ tags }: Member): boolean {
+  return tags["role"] === "consul";
+}
+
+export function reportsWarnings({ tags }: Member): boolean {
+  return tags[warningsTag] !== undefined;
+}
+
+export function startOf({ tags }: Member): number {
+  return Number(tags[startTag] ?? 0);
+}

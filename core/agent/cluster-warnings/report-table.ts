@@ -1,0 +1,36 @@
+/** The latest report of each agent that has warnings. A server keeps them in memory only. */
+import type { Member } from "../../api/cluster.ts";
+import type { Bytes } from "../../types/bytes.ts";
+import type { Millis } from "../../types/ids.ts";
+import { decodeReport, type ReportedWarning, type WarningReport } from "./report.ts";
+import { startOf } from "./report-sender.ts";
+
+/** A report takes at most about 1 KiB. Those of further members are dropped. */
+export const reportsMax = 16_384;
+/** Enough for a cluster of `reportsMax` members. A forged report cannot ask for more. */
+export const reportLifetimeMax: Millis = 600_000;
+
+export class ReportTable {
+  readonly #reports = new Map<string, { readonly report: WarningReport; readonly expiresAt: Millis }>();
+
+  /** Ignores an invalid report. */
+  receive(now: Millis, from: string, payload: Bytes): void {
+    const report = decodeReport(payload);
+    if (report === undefined) return;
+
+    this.#reports.delete(from);
+    if (report.warnings.length === 0 || this.#reports.size >= reportsMax) return;
+    this.#reports.set(from, { report, expiresAt: now + Math.min(report.lifetime, reportLifetimeMax) });
+  }
+
+  /** Called once a second. */
+  deleteExpired(now: Millis): void {
+    for (const [name, { expiresAt }] of this.#reports) if (now >= expiresAt) this.#reports.delete(name);
+  }
+
+  /** The warnings that the member has reported since its last start. */
+  warningsOf(member: Member): readonly ReportedWarning[] {
+    const report = this.#reports.get(member.name)?.report;
+    return report?.start === startOf(member) ? report.warnings : [];
+  }
+}

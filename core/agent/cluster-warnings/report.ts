@@ -1,0 +1,99 @@
+/**
+ * The report in which an agent tells the servers its warnings. It travels at the gossip port, where
+ * every member may overhear or forge it. So it has codes, but no causes and no other text.
+ */
+import { Fields } from "../../codec/fields.ts";
+import { decode, encode, Malformed, type Value } from "../../codec/msgpack.ts";
+import type { Bytes } from "../../types/bytes.ts";
+import type { EpochMillis, Millis } from "../../types/ids.ts";
+import { knownWarningType } from "../../warnings/known-types.ts";
+import { catalogSyncFailing, serversUnreachable } from "../../warnings/network.ts";
+import { isOrHides, type Severity, type Warning } from "../../warnings/warnings.ts";
+
+export interface WarningReport {
+  /** The sender's tag `proconsul_start`. A report does not outlast a restart. */
+  readonly start: number;
+  /** The report expires after this time, unless another one replaces it. */
+  readonly lifetime: Millis;
+  readonly warnings: readonly ReportedWarning[];
+}
+
+export interface ReportedWarning {
+  readonly code: string;
+  readonly severity: Severity;
+  readonly since: EpochMillis;
+  /** See {@link outdatesHealth}. */
+  readonly outdatesHealth: boolean;
+}
+
+/** With these limits, a report fits into a direct message that is relayed. */
+export const warningsPerReportMax = 6;
+const codeLengthMax = 80;
+const codePattern = /^[\w.-]+$/;
+/** In the year 2248. Later times are refused, because not all numbers are valid dates. */
+export const sinceMax: EpochMillis = 2 ** 43;
+
+/** Whether the catalog may have old results of the agent's checks because of this warning. */
+export function outdatesHealth(warning: Warning, isServer: boolean): boolean {
+  return isOrHides(warning, catalogSyncFailing) || (!isServer && isOrHides(warning, serversUnreachable));
+}
+
+/** Keeps one warning of each code. Those that outdate the health data come first. */
+export function toReportedWarnings(warnings: readonly Warning[], isServer: boolean): readonly ReportedWarning[] {
+  const byCode = new Map<string, ReportedWarning>();
+  for (const warning of warnings) {
+    const { severity, since } = warning;
+    const code = warning.code.slice(0, codeLengthMax);
+    if (!byCode.has(code)) byCode.set(code, { code, severity, since, outdatesHealth: outdatesHealth(warning, isServer) });
+  }
+  return [...byCode.values()].sort((a, b) => Number(b.outdatesHealth) - Number(a.outdatesHealth));
+}
+
+/** Adds the fixed texts that this agent has for the code. */
+export function describeReportedWarning({ code, severity, since }: ReportedWarning): Warning {
+  const type = knownWarningType(code);
+  return {
+    code,
+    severity,
+    summary: type?.summary ?? `The agent reports the problem ${code}.`,
+    remedy: type?.remedy ?? "Look up the code in the troubleshooting guide, or in the documentation of the plugin.",
+    subject: "",
+    cause: "",
+    since,
+    consequences: [],
+  };
+}
+
+export function encodeReport({ start, lifetime, warnings }: WarningReport): Bytes {
+  const rows = warnings.slice(0, warningsPerReportMax).map(({ code, severity, since, outdatesHealth }) => ({
+    C: code,
+    Crit: severity === "critical",
+    Old: outdatesHealth,
+    T: Math.floor(since),
+  }));
+  return encode({ Start: start, Lifetime: Math.ceil(lifetime), Warnings: rows });
+}
+
+/** Undefined for bytes that are not a valid report. */
+export function decodeReport(payload: Bytes): WarningReport | undefined {
+  try {
+    const fields = new Fields(decode(payload));
+    const warnings = fields.list("Warnings").slice(0, warningsPerReportMax).map(decodeWarning);
+    return { start: fields.unsigned("Start"), lifetime: fields.unsigned("Lifetime"), warnings };
+  } catch (error) {
+    if (error instanceof Malformed) return undefined;
+    throw error;
+  }
+}
+
+function decodeWarning(value: Value): ReportedWarning {
+  const fields = new Fields(value);
+  const code = fields.text("C");
+  if (code.length > codeLengthMax || !codePattern.test(code)) throw new Malformed("invalid code of a warning");
+  return {
+    code,
+    severity: fields.flag("Crit") ? "critical" : "warning",
+    since: fields.unsigned("T", sinceMax),
+    outdatesHealth: fields.flag("Old"),
+  };
+}

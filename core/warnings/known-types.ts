@@ -1,0 +1,21 @@
+/**
+ * Finds the types of this folder by their codes. Agents send each other only codes, so a member
+ * cannot choose the advice that an operator reads.
+ */
+import * as network from "./network.ts";
+import * as plugins from "./plugins.ts";
+import type { WarningType } from "./warnings.ts";
+
+const modules: readonly Readonly<Record<string, unknown>>[] = [network, plugins];
+
+const types = modules.flatMap((module) => Object.values(module)).filter(isWarningType);
+const typesByCode = new Map(types.map((type) => [type.code, type]));
+
+/** Undefined for the code of a plugin, and for one that a later release has added. */
+export function knownWarningType(code: string): WarningType | undefined {
+  return typesByCode.get(code);
+}
+
+function isWarningType(value: unknown): value is WarningType {
+  return typeof value === "object" && value !== null && "code" in value;
+}
