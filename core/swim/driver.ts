@@ -14,7 +14,7 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { emptyBytes } from "../types/bytes.ts";
+import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";

@@ -29,7 +29,6 @@ export interface ReportedWarning {
 /** With these limits, a report fits into a direct message that is relayed. */
 export const warningsPerReportMax = 6;
 const codeLengthMax = 80;
-const codePattern = /^[\w.-]+$/;
 /** In the year 2248. Later times are refused, because not all numbers are valid dates. */
 export const sinceMax: EpochMillis = 2 ** 43;
 
@@ -43,7 +42,7 @@ export function toReportedWarnings(warnings: readonly Warning[], isServer: boole
   const byCode = new Map<string, ReportedWarning>();
   for (const warning of warnings) {
     const { severity, since } = warning;
-    const code = warning.code.slice(0, codeLengthMax);
+    const code = sanitizeCode(warning.code);
     if (!byCode.has(code)) byCode.set(code, { code, severity, since, outdatesHealth: outdatesHealth(warning, isServer) });
   }
   return [...byCode.values()].sort((a, b) => Number(b.outdatesHealth) - Number(a.outdatesHealth));
@@ -88,12 +87,15 @@ export function decodeReport(payload: Bytes): WarningReport | undefined {
 
 function decodeWarning(value: Value): ReportedWarning {
   const fields = new Fields(value);
-  const code = fields.text("C");
-  if (code.length > codeLengthMax || !codePattern.test(code)) throw new Malformed("invalid code of a warning");
   return {
-    code,
+    code: sanitizeCode(fields.text("C")),
     severity: fields.flag("Crit") ? "critical" : "warning",
     since: fields.unsigned("T", sinceMax),
     outdatesHealth: fields.flag("Old"),
   };
+}
+
+/** The code of a plugin contains the plugin's name, and a forged one may contain anything. */
+function sanitizeCode(code: string): string {
+  return code.slice(0, codeLengthMax).replace(/[^\w.-]/g, "-");
 }

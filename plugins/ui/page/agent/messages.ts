@@ -21,7 +21,6 @@ export const t = defineMessages(
     limit: "Limit for data",
     share: (used: number, full: number) => `Data takes ${used} % of its limit. From ${full} %, writes that add data are refused.`,
     noLimit: "This agent reports no limit.",
-    memoryStates: { "near-limit": "Near the limit", full: "Full" },
     certificates: "Certificates",
     certificateNames: {
       cert: "Agent certificate",
@@ -79,7 +78,6 @@ export const t = defineMessages(
     limit: "数据上限",
     share: (used, full) => `数据占用上限的 ${used}%。达到 ${full}% 后，将拒绝新增数据的写入。`,
     noLimit: "此代理未报告内存上限。",
-    memoryStates: { "near-limit": "接近上限", full: "已满" },
     certificates: "证书",
     certificateNames: { cert: "代理证书", https_cert: "HTTPS 证书", ca: "CA", https_ca: "HTTPS CA", connect_ca: "服务网格根 CA" },
     expiry: (isPast, span) => (isPast ? `已过期 ${span}` : `${span}后过期`),

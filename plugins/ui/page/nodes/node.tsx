@@ -7,6 +7,8 @@ import { roleOf, useLeader, useNodeVersions } from "../catalog/members.ts";
 import { t as common } from "../catalog/messages.ts";
 import { type Catalog, type Check, healthOf, type Node, serfCheckId } from "../catalog/model.ts";
 import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
+import { NodeWarnings } from "../catalog/warning-list.tsx";
+import { useAgentWarnings } from "../catalog/warnings.ts";
 import { NodeLocksCard } from "../locks/locks-of.tsx";
 import { CommandButton, HealthIcon, UndoNotices } from "../parts/parts.ts";
 import { t } from "./messages.ts";
@@ -35,6 +37,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
         <span class="mono faint cut grow">{displayName(record.Address)}</span>
       </DetailHead>
       <Verdict node={node} />
+      <NodeWarnings node={node.name} />
       <div class="cols two">
         <div class="stack">
           <Card title={t.servicesHere} beside={<span class="faint small">{formatCount(instances.length)}</span>}>
@@ -74,6 +77,7 @@ function Verdict({ node }: { node: Node }) {
   const { health } = subject;
   const since = useStateSince()(subject);
   const dated = since !== undefined;
+  const isOutOfDate = useAgentWarnings().outOfDate.has(node.name);
   const end = (
     <>
       {dated && t.beforeTime}
@@ -86,6 +90,12 @@ function Verdict({ node }: { node: Node }) {
       <p class="dim verdict">
         {t.silent}
         {end}
+      </p>
+    );
+  if (isOutOfDate)
+    return (
+      <p class="dim verdict">
+        <b>{common.outOfDateNode}</b> {common.lastKnown}
       </p>
     );
   if (health === "ok" || health === "lost")

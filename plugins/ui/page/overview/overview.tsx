@@ -20,6 +20,8 @@ import { type RecentHistory, useRecentHistory, useStateSince } from "../catalog/
 import { useClusterHealth } from "../catalog/members.ts";
 import { type Catalog, countWithHealth, healthyCountOf, isUnhealthy, type Service } from "../catalog/model.ts";
 import { clusterHeadline, clusterHealthExplanation, healthByClusterState } from "../catalog/servers.ts";
+import { ClusterWarnings, OwnWarnings, warningSummaryLine } from "../catalog/warning-list.tsx";
+import { type AgentWarnings, useAgentWarnings, useShownHealth } from "../catalog/warnings.ts";
 import { CommandButton, copyText, type Health, HealthIcon, healthLabels, Icon } from "../parts/parts.ts";
 import { isHoveredOrFocused, useStableOrder } from "../parts/steady.ts";
 import { ClusterCard } from "./cluster-card.tsx";
@@ -34,10 +36,12 @@ const sentencesMax = 3;
 
 export function Page() {
   const cluster = useClusterHealth();
-  const isEmpty = !useCatalog().data?.services.length;
+  const { data, error } = useCatalog();
+  const isEmpty = !data?.services.length;
   // A cluster that never had a leader has no catalog.
   if (isEmpty && cluster.state === "leaderless")
     return (
+      <>
       <div class="page-summary">
         <HealthIcon health="down" />
         <div>
@@ -45,8 +49,16 @@ export function Page() {
           <p>{clusterHealthExplanation(cluster)}</p>
         </div>
       </div>
+      <OwnWarnings />
+      </>
     );
-  return <WithCatalog>{(catalog) => <Overview catalog={catalog} cluster={cluster} />}</WithCatalog>;
+  return (
+    <>
+      {/* The agent's own warnings may say why it has no catalog. */}
+      {isEmpty && error && <OwnWarnings />}
+      <WithCatalog>{(catalog) => <Overview catalog={catalog} cluster={cluster} />}</WithCatalog>
+    </>
+  );
 }
 
 const needsAttention = ({ state }: ClusterHealth): boolean => isUnhealthy({ health: healthByClusterState[state] });
@@ -54,6 +66,7 @@ const needsAttention = ({ state }: ClusterHealth): boolean => isUnhealthy({ heal
 function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHealth }) {
   const past = useRecentHistory(catalog);
   const problems = problemsOf(catalog);
+  const warnings = useAgentWarnings();
   const servers = needsAttention(cluster) ? { cluster, details: clusterHealthExplanation(cluster, past?.changes) } : undefined;
   const isCalm = problems.length === 0 && servers === undefined;
   const own = catalog.services.filter(({ name }) => name !== "consul");
@@ -61,13 +74,15 @@ function Overview({ catalog, cluster }: { catalog: Catalog; cluster: ClusterHeal
   const beganEmpty = useRef(own.length === 0);
   const [dismissed, dismiss] = useState(false);
   if (catalog.services.length === 0) return <CatalogForbidden />;
-  if (beganEmpty.current && !dismissed && own.length <= 1 && isCalm && !past?.spans.some(isUnhealthy))
+  const hasHadNoTrouble = isCalm && warnings.groups.length === 0 && !past?.spans.some(isUnhealthy);
+  if (beganEmpty.current && !dismissed && own.length <= 1 && hasHadNoTrouble)
     return <FirstRun catalog={catalog} service={own[0]} onDone={() => dismiss(true)} />;
   return (
     <>
-      <Summary catalog={catalog} cluster={cluster} problems={problems} past={past} />
+      <Summary catalog={catalog} cluster={cluster} problems={problems} warnings={warnings} past={past} />
       <div class="stack overview" data-contact={cluster.state === "noQuorum" ? "unreachable" : connectionState.value.kind}>
         {!isCalm && <ProblemList problems={problems} servers={servers} />}
+        <ClusterWarnings warnings={warnings} />
         <div class={past ? "cols two level" : ""}>
           {past && <ProblemTimeline catalog={catalog} past={past} />}
           <ClusterCard catalog={catalog} cluster={cluster} past={past} />
@@ -82,13 +97,14 @@ interface SummaryProps {
   readonly catalog: Catalog;
   readonly cluster: ClusterHealth;
   readonly problems: readonly Problem[];
+  readonly warnings: AgentWarnings;
   readonly past: RecentHistory | undefined;
 }
 
 const isOutOfContact = (): boolean => ["lost", "unreachable"].includes(connectionState.value.kind);
 
 /** Names the worst thing that is true. */
-function headlineOf({ catalog: { services }, cluster, problems }: SummaryProps): [Health, string] {
+function headlineOf({ catalog: { services }, cluster, problems, warnings }: SummaryProps): [Health, string] {
   const ofServices = (health: "down" | "degraded" | "warn" | "starting"): [Health, string] | undefined => {
     const count = countWithHealth(services, health);
     const name = displayName(services.find((one) => one.health === health)?.name ?? "");
@@ -104,14 +120,23 @@ function headlineOf({ catalog: { services }, cluster, problems }: SummaryProps):
   if (isOutOfContact()) return ["lost", t.unknown];
   if (ofCluster?.[0] === "down") return ofCluster;
   const worst =
-    ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? ofServices("warn") ?? ofNodes("warn");
+    ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? headlineOfWarnings(warnings) ?? ofServices("warn") ?? ofNodes("warn");
   return (
     worst ?? ofServices("starting") ?? ["ok", t.passing(countWithHealth(services, "ok"), countWithHealth(services, "maint"))]
   );
 }
 
+function headlineOfWarnings({ outOfDate, groups }: AgentWarnings): [Health, string] | undefined {
+  const [firstOutOfDate] = outOfDate.keys();
+  if (firstOutOfDate !== undefined) return ["lost", t.outOfDate(outOfDate.size, displayName(firstOutOfDate))];
+
+  const nodes = new Set(groups.filter(({ isCritical }) => isCritical).flatMap(({ nodes }) => nodes));
+  const [first] = nodes;
+  return first === undefined ? undefined : ["crit", t.criticalWarnings(nodes.size, displayName(first))];
+}
+
 /** The sentences under the headline: the services without a healthy instance, then the others. */
-function sentencesOf({ catalog: { services }, cluster, problems, past }: SummaryProps, headline: string): string[] {
+function sentencesOf({ catalog: { services, instances }, cluster, problems, warnings, past }: SummaryProps, headline: string): string[] {
   if (cluster.state === "leaderless") return [t.frozen];
   if (cluster.state === "noQuorum" || isOutOfContact()) return [t.old];
   const empty = services.filter((service) => healthyCountOf(service) === 0);
@@ -121,6 +146,7 @@ function sentencesOf({ catalog: { services }, cluster, problems, past }: Summary
     .reduce((last, { to }) => Math.max(last, to), Math.max(past.start, past.knownFrom));
   const calm = Date.now() - (failedAt ?? Infinity);
   const isTold = headline === clusterHeadline(cluster) || (problems.length > 0 && !needsAttention(cluster));
+  const doubtful = instances.filter(({ health, node }) => health === "ok" && warnings.outOfDate.has(node.name)).length;
   const few = degraded.length + empty.length <= sentencesMax;
   return [
     ...empty.slice(0, sentencesMax).map(({ name }) => t.noneHealthy(displayName(name))),
@@ -128,13 +154,14 @@ function sentencesOf({ catalog: { services }, cluster, problems, past }: Summary
     !few &&
       degraded.length > 0 &&
       (empty.length > 0 ? t.sentence(t.services(degraded.length, displayName(degraded[0]!.name), "degraded")) : t.stillServe),
-    calm >= minute && t.calmFor(durationText(calm)),
+    doubtful > 0 && t.mayHaveFailed(doubtful),
+    doubtful === 0 && calm >= minute && t.calmFor(durationText(calm)),
     !isTold && t.sentence(clusterHeadline(cluster)),
   ].filter((sentence) => sentence !== false);
 }
 
 function Summary(props: SummaryProps) {
-  const { cluster, problems, past } = props;
+  const { cluster, problems, warnings, past } = props;
   const [health, headline] = headlineOf(props);
   const since = useStateSince();
   const sentences = [...sentencesOf(props, headline), ...(useCatalog().filtered ? [t.filtered] : [])].join(" ");
@@ -143,6 +170,7 @@ function Summary(props: SummaryProps) {
     sentences,
     needsAttention(cluster) && `- ${clusterHealthExplanation(cluster, past?.changes)}`,
     ...problems.map((problem) => summaryLine(problem, since(startTimeSourceOf(problem)))),
+    ...warnings.groups.map(warningSummaryLine),
     location.href,
   ];
   const copy = { label: t.copySummary, icon: "copy", run: () => copyText(summary().filter(Boolean).join("\n")) };
@@ -165,7 +193,8 @@ function Summary(props: SummaryProps) {
 
 function Tiles({ services }: { services: readonly Service[] }) {
   const grid = useRef<HTMLDivElement>(null);
-  const wanted = services.length > tilesMax ? services.filter(({ health }) => health !== "ok").slice(0, tilesMax) : services;
+  const shownHealth = useShownHealth();
+  const wanted = services.length > tilesMax ? services.filter((one) => shownHealth(one) !== "ok").slice(0, tilesMax) : services;
   const { rows, sortAnew } = useStableOrder(
     wanted,
     ({ name }) => name,
@@ -189,13 +218,13 @@ function Tiles({ services }: { services: readonly Service[] }) {
     <Card title={t.everyService} beside={legend}>
       <div class="tiles" ref={grid} onPointerLeave={sortAnew}>
         {rows.map((service) => (
-          <a key={service.name} class={`tile ${service.health}`} href={hrefOf(service)}>
+          <a key={service.name} class={`tile ${shownHealth(service)}`} href={hrefOf(service)}>
             <span class="cut" title={displayName(service.name)}>
               {displayName(service.name)}
             </span>
             <span class="row wrap">
               <InstanceDots service={service} />
-              {service.health !== "ok" && <small>{healthLabels[service.health]}</small>}
+              {shownHealth(service) !== "ok" && <small>{healthLabels[shownHealth(service)]}</small>}
             </span>
           </a>
         ))}
