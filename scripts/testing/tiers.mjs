@@ -91,8 +91,8 @@ const rows = [
 
   // A simulated history is the same on every runtime, which the tests of determinism prove.
   { files: /^simulations\/(?:(?:gossip-)?determinism|seeds)$/, once: "default", everywhere: "all", group: "simulations" },
-  { files: /^simulations\/mutants-fit$/, once: "default" },
-  { files: /^simulations\/(?:.*mutations|log|effects|command)$/, once: "long" },
+  { files: /^simulations\/(?:mutants-fit|cluster-warnings|warning-storm)$/, once: "default" },
+  { files: /^simulations\/(?:.*mutations|log|effects|command|warning-storm-5000)$/, once: "long" },
   { files: /^simulations\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^simulations\//, once: "all" },
 

@@ -26,7 +26,7 @@ describe("the Overview page", needsChromium, () => {
       agent.signal("SIGCONT");
       await agent.said(/scheduled snapshot failed.*not a directory/);
       await page.reload();
-      await sees(page, /^\d+ s ago · failing$/);
+      await sees(page.locator(".warnings"), "not a directory");
     });
   });
 });

@@ -69,6 +69,8 @@ export class GossipHost {
   bootId = 0;
   /** The user events that the member has reported. */
   readonly received = new Set<string>();
+  /** Called for each direct message that the member gets. */
+  onDirect: (from: string, payload: Bytes) => void = () => {};
   #observations: Observation[] = [];
   #starting = false;
 
@@ -117,6 +119,7 @@ export class GossipHost {
       else if (event.kind === "failed") this.#observations.push({ kind: "failed", about: event.member.name });
       else if (event.kind === "leave") this.#observations.push({ kind: "left", about: event.member.name });
       else if (event.kind === "user") this.#observations.push({ kind: "event", name: text(event.payload) });
+      else if (event.kind === "direct") this.onDirect(event.from, event.payload);
     }
     const observations = this.#observations;
     if (observations.length > 0) this.#observations = [];

@@ -39,7 +39,7 @@ export const scenes: readonly Scene[] = [
   { name: "kv-import", path: "kv/", ready: [], act: previewImport },
   { name: "kv-conflict", path: `kv/${limitsKey}`, ready: [".src"], act: provokeConflict },
   { name: "locks", path: "locks", ready: ["td .name"] },
-  { name: "mesh-sidecar", path: "services/api", when: "mesh", ready: [".sidecar-note"] },
+  { name: "mesh-sidecar", path: "services/api", when: "mesh", ready: [".instance-note"] },
   { name: "mesh-node", path: "nodes/mesh-2", when: "mesh", ready: [".labels"] },
   { name: "mesh-topology", path: "services/api/topology", when: "mesh", ready: [".calls .effect"] },
   { name: "mesh-intentions", path: "intentions?source=admin&destination=api", when: "mesh", ready: [".permissions"] },

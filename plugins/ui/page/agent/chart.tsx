@@ -1,5 +1,4 @@
 /** A line chart over time. Its legend has the latest values, or those under the pointer. */
-import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { metricsInterval } from "../../rules/metrics.ts";
 import { minute, timeText } from "../base/time.ts";
@@ -16,7 +15,6 @@ interface Series {
 
 interface ChartProps {
   readonly title: string;
-  readonly beside?: ComponentChildren;
   /** Milliseconds, ascending, and at least one. */
   readonly times: readonly number[];
   readonly series: readonly Series[];
@@ -26,7 +24,7 @@ interface ChartProps {
 
 const spanMin = 2 * minute;
 
-export function Chart({ title, beside, times, series, format, note }: ChartProps) {
+export function Chart({ title, times, series, format, note }: ChartProps) {
   const [pointed, setPointed] = useState<number>();
   const end = times.at(-1)!;
   const span = Math.max(spanMin, end - times[0]!);
@@ -39,7 +37,7 @@ export function Chart({ title, beside, times, series, format, note }: ChartProps
     setPointed(times.reduce((best, time) => (distance(time) < distance(best) ? time : best)));
   };
   return (
-    <Card title={title} beside={beside}>
+    <Card title={title}>
       <div class="pad plot">
         <span class="small faint">{series.some(({ values }) => values.some(Boolean)) ? format(top) : "\u00a0"}</span>
         <svg

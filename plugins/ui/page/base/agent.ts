@@ -20,7 +20,6 @@ interface Self {
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly Member?: { readonly Addr: string; readonly Port: number };
   readonly DebugConfig?: {
-    readonly AutoEncryptTLS?: boolean;
     readonly CAFile?: string;
     readonly CertFile?: string;
     readonly ConnectEnabled?: boolean;
