@@ -222,9 +222,15 @@ describe("consul doctor", () => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
     const warning = { Severity: "warning", Summary: "It is wrong.", Cause: "", Remedy: "Fix it.", Consequences: [] };
-    const node = (Node: string, changes: object, OutOfDateReason = "") => ({ Node, OutOfDateReason, Warnings: [{ ...warning, ...changes }] });
+    const node = (Node: string, changes: object, OutOfDateReason = "") => ({
+      Node,
+      OutOfDateReason,
+      Warnings: [{ ...warning, ...changes }],
+    });
     const Nodes = [
-      ...Array.from({ length: 5000 }, (_, at) => node(`c${1000 + at}`, { Code: "cut-off", Severity: "critical" }, warning.Summary)),
+      ...Array.from({ length: 5000 }, (_, at) =>
+        node(`c${1000 + at}`, { Code: "cut-off", Severity: "critical" }, warning.Summary),
+      ),
       node("s2", { Code: "disk-low", Cause: "1 GiB is free." }),
       { ...node("self", { Code: "own-code" }), Local: true },
     ];
@@ -244,19 +250,27 @@ describe("consul doctor", () => {
 
   it("`consul doctor SERVICE` has a finding for an agent that is out of date, or cannot be asked", async (test) => {
     const server = await start(test);
-    const args = ["-node=app", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, `-retry-join=127.0.0.1:${server.ports.serfLan}`];
+    const args = [
+      "-node=app",
+      "-bind=127.0.0.1",
+      `-data-dir=${temporaryFolder()}`,
+      `-retry-join=127.0.0.1:${server.ports.serfLan}`,
+    ];
     const client = await start(test, { args, ready: /Synced node info/ });
     await put(client, "agent/service/register", { Name: "web", Port: 80, Check: { TTL: "1h", Status: "passing" } });
     await finds(server, ["web"], /^No problems found/m);
 
     const Nodes = [{ Node: "app", OutOfDateReason: "It is cut off.", Warnings: [] }];
     const body = JSON.stringify({ Nodes, Unsupported: [], Unknown: [], Error: "" });
-    const outdated = await throughProxy(server, ["web"], (path) => (path.includes("/members/warnings") ? [200, body] : undefined));
+    const outdated = await throughProxy(server, ["web"], (path) =>
+      path.includes("/members/warnings") ? [200, body] : undefined,
+    );
     assert.match(outdated.stdout, /^CRITICAL \(service\): The health data of app is out of date\. It is cut off\.$/m);
 
     const unasked = await throughProxy(server, ["web"], (path) => (path.includes("/agent/on/") ? [504, "no answer"] : undefined));
     assert.match(unasked.stdout, /^WARNING \(service\): The checks could not be compared with the agent of app: no answer$/m);
-    for (const { code, stdout } of [outdated, unasked]) assert.deepEqual([code, stdout.includes("All its checks pass")], [2, false]);
+    for (const { code, stdout } of [outdated, unasked])
+      assert.deepEqual([code, stdout.includes("All its checks pass")], [2, false]);
   });
 
   it("`consul doctor` reports only the cause at an agent that is cut off from the servers", async (test) => {

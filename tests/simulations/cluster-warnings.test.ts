@@ -129,7 +129,10 @@ describe("the warnings of other agents", () => {
     for (const { host } of [silent, troubled]) host.crash("process");
 
     const { nodes, unknown, error } = await listAt(leader);
-    assert.deepEqual(nodes.map(({ node }) => node), [troubled.agent.config.nodeName]);
+    assert.deepEqual(
+      nodes.map(({ node }) => node),
+      [troubled.agent.config.nodeName],
+    );
     assert.deepEqual(unknown, [silent.agent.config.nodeName]);
     assert.match(error, /^The server s\d did not answer: /);
   });
@@ -179,7 +182,10 @@ describe("the warnings of other agents", () => {
     for (const from of ["c1", "stranger"]) await forge(cluster, [leader], directMessage(from, report));
 
     const { nodes } = await listAt(leader);
-    assert.deepEqual(nodes.map(({ node, outOfDateReason }) => [node, outOfDateReason]), [["c1", "The agent reports the problem run--2J-rm--rf."]]);
+    assert.deepEqual(
+      nodes.map(({ node, outOfDateReason }) => [node, outOfDateReason]),
+      [["c1", "The agent reports the problem run--2J-rm--rf."]],
+    );
     await sleep(datacenter.world, 602_000);
     assert.deepEqual((await listAt(leader)).nodes, []);
   });

@@ -35,7 +35,11 @@ describe("warnings in the web UI", needsChromium, () => {
     const cwd = temporaryFolder();
     writeFileSync(join(cwd, "shop.mjs"), plugin);
     agent = await RunningAgent.start({ args: ["-dev", "-node=s1", "-plugin=./shop.mjs"], cwd });
-    for (const [Node, Service] of [["c1", "web"], ["c1", "db"], ["c2", "web"]])
+    for (const [Node, Service] of [
+      ["c1", "web"],
+      ["c1", "db"],
+      ["c2", "web"],
+    ])
       await agent.request("PUT", "/v1/catalog/register", JSON.stringify({ Node, Address: "10.0.0.1", Service: { Service } }));
   });
   after(() => Promise.all([closeBrowser(), agent.stop()]));

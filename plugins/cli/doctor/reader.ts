@@ -24,7 +24,13 @@ const leaderPath = "/v1/status/leader";
 /** An error with one of these texts says nothing about the request or its token. */
 const outageTexts = [uncheckedTokenPrefix, noLeader().message, noKnownServersMessage, dialPrefix];
 /** Consul lacks these. Every agent has all other paths. */
-const optionalPaths = [warningsPath, memberWarningsPath, "/v1/operator/snapshot-schedule", "/v1/health/outages", "/v1/health/since"];
+const optionalPaths = [
+  warningsPath,
+  memberWarningsPath,
+  "/v1/operator/snapshot-schedule",
+  "/v1/health/outages",
+  "/v1/health/since",
+];
 
 /** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
 export interface AgentSelfResponse {

@@ -50,17 +50,22 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
     else report.notes.push(problem);
     return undefined;
   });
-  const comparisons = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) => compareChecks(agent, report, row));
+  const comparisons = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) =>
+    compareChecks(agent, report, row),
+  );
   if (rows.length > ownersMax)
     report.unchecked.push(`${rows.length - ownersMax} of ${rows.length} instances were not compared with their agents.`);
-  const outOfDateReasons = new NameMap(memberWarnings?.Nodes.map(({ Node, OutOfDateReason }) => [Node, OutOfDateReason] as const));
+  const outOfDateReasons = new NameMap(
+    memberWarnings?.Nodes.map(({ Node, OutOfDateReason }) => [Node, OutOfDateReason] as const),
+  );
   const freshness = rows.map(({ Node }, at): Freshness => {
     const comparison = comparisons[at] ?? { differences: [] };
     return { ...comparison, node: Node.Node, outOfDateReason: outOfDateReasons.get(Node.Node) ?? "" };
   });
   reportFreshness(report, freshness);
   const unknown = memberWarnings?.Unknown.filter((node) => rows.some(({ Node }) => sameName(Node.Node, node))) ?? [];
-  if (unknown.length > 0) report.unchecked.push(`The warnings of ${formatNames(unknown)}: ${sanitizeText(memberWarnings?.Error ?? "")}`);
+  if (unknown.length > 0)
+    report.unchecked.push(`The warnings of ${formatNames(unknown)}: ${sanitizeText(memberWarnings?.Error ?? "")}`);
   if (memberWarnings === null) report.unchecked.push("Whether the health data of other agents is out of date.");
 
   const registered = rows.map((row, at) => explainInstance(row, { dns, self, doubts: doubtsOf(freshness[at] as Freshness) }));
@@ -137,7 +142,9 @@ interface Freshness extends Comparison {
 
 function doubtsOf({ differences, error, outOfDateReason }: Freshness): readonly string[] {
   if (outOfDateReason !== "") return ["Its health data is out of date, so it may have failed since.", ...differences];
-  return error === undefined ? differences : ["Its agent could not be asked, so its health data may be out of date.", ...differences];
+  return error === undefined
+    ? differences
+    : ["Its agent could not be asked, so its health data may be out of date.", ...differences];
 }
 
 function reportFreshness(report: Report, all: readonly Freshness[]): void {

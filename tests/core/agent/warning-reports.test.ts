@@ -1,7 +1,12 @@
 /** The reports in which agents tell the servers their warnings. */
 import { readdirSync } from "node:fs";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { decodeReport, encodeReport, type ReportedWarning, toReportedWarnings } from "../../../core/agent/cluster-warnings/report.ts";
+import {
+  decodeReport,
+  encodeReport,
+  type ReportedWarning,
+  toReportedWarnings,
+} from "../../../core/agent/cluster-warnings/report.ts";
 import { ReportSender } from "../../../core/agent/cluster-warnings/report-sender.ts";
 import { ReportTable, reportsMax } from "../../../core/agent/cluster-warnings/report-table.ts";
 import { standaloneMember, warningsTag } from "../../../core/agent/members/tags.ts";
@@ -44,7 +49,10 @@ describe("reports of warnings", () => {
   });
 
   it("an agent sends empty reports until its last warning has expired, and then nothing", () => {
-    assert.deepEqual(send([server("s1")], () => false), []);
+    assert.deepEqual(
+      send([server("s1")], () => false),
+      [],
+    );
     const sent = send([server("s1")], (second) => second < 10);
     assert.ok(sent.every(({ second, count }) => count === (second < 10 ? 1 : 0)));
     const last = sent.at(-1)?.second ?? 0;

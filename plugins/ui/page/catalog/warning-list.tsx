@@ -14,10 +14,12 @@ const groupsMax = 20;
 const namesMax = 5;
 const causesMax = 3;
 
-const namesText = (names: readonly string[]): string => t.list(names.slice(0, namesMax).map(displayName), names.length - namesMax);
+const namesText = (names: readonly string[]): string =>
+  t.list(names.slice(0, namesMax).map(displayName), names.length - namesMax);
 
 /** One line of plain text, for a chat. */
-export const warningSummaryLine = ({ nodes, code, summary }: WarningGroup): string => `- ${namesText(nodes)}, ${code}: ${summary}`;
+export const warningSummaryLine = ({ nodes, code, summary }: WarningGroup): string =>
+  `- ${namesText(nodes)}, ${code}: ${summary}`;
 
 /** The warnings of all agents, and the agents about which nothing is known. */
 export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {

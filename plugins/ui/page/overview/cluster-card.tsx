@@ -90,10 +90,7 @@ export function ClusterCard({
               nodes.map(({ agent }) => (agent === "lost" ? "failed" : agent)),
             ),
           ],
-          [
-            common.instances,
-            healthByClusterState[state] !== "down" && t.instancesPassing(instances.length, passing),
-          ],
+          [common.instances, healthByClusterState[state] !== "down" && t.instancesPassing(instances.length, passing)],
           [t.keys, keys && formatCount(keys)],
           [t.lastSnapshot, lastSnapshot],
         ]}

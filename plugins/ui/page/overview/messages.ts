@@ -17,7 +17,8 @@ export const t = defineMessages(
     outOfDate: (n: number, name: string) => `The health data of ${n === 1 ? name : `${spellNumber(n)} nodes`} is out of date`,
     criticalWarnings: (n: number, name: string) =>
       `${n === 1 ? `${name} has` : `${capitalize(spellNumber(n))} agents have`} a critical problem`,
-    mayHaveFailed: (n: number) => `${capitalize(spellNumber(n))} ${n === 1 ? "instance" : "instances"} may have failed unnoticed.`,
+    mayHaveFailed: (n: number) =>
+      `${capitalize(spellNumber(n))} ${n === 1 ? "instance" : "instances"} may have failed unnoticed.`,
     unknown: "The current health is unknown",
     passing: (n: number, resting: number): string => {
       if (resting > 0) return `No service is failing, ${spellNumber(resting)} ${resting === 1 ? "is" : "are"} in maintenance`;

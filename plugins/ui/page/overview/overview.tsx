@@ -42,14 +42,14 @@ export function Page() {
   if (isEmpty && cluster.state === "leaderless")
     return (
       <>
-      <div class="page-summary">
-        <HealthIcon health="down" />
-        <div>
-          <h1>{clusterHeadline(cluster)}</h1>
-          <p>{clusterHealthExplanation(cluster)}</p>
+        <div class="page-summary">
+          <HealthIcon health="down" />
+          <div>
+            <h1>{clusterHeadline(cluster)}</h1>
+            <p>{clusterHealthExplanation(cluster)}</p>
+          </div>
         </div>
-      </div>
-      <OwnWarnings />
+        <OwnWarnings />
       </>
     );
   return (
@@ -120,7 +120,13 @@ function headlineOf({ catalog: { services }, cluster, problems, warnings }: Summ
   if (isOutOfContact()) return ["lost", t.unknown];
   if (ofCluster?.[0] === "down") return ofCluster;
   const worst =
-    ofServices("down") ?? ofCluster ?? ofServices("degraded") ?? ofNodes("crit") ?? headlineOfWarnings(warnings) ?? ofServices("warn") ?? ofNodes("warn");
+    ofServices("down") ??
+    ofCluster ??
+    ofServices("degraded") ??
+    ofNodes("crit") ??
+    headlineOfWarnings(warnings) ??
+    ofServices("warn") ??
+    ofNodes("warn");
   return (
     worst ?? ofServices("starting") ?? ["ok", t.passing(countWithHealth(services, "ok"), countWithHealth(services, "maint"))]
   );
@@ -136,7 +142,10 @@ function headlineOfWarnings({ outOfDate, groups }: AgentWarnings): [Health, stri
 }
 
 /** The sentences under the headline: the services without a healthy instance, then the others. */
-function sentencesOf({ catalog: { services, instances }, cluster, problems, warnings, past }: SummaryProps, headline: string): string[] {
+function sentencesOf(
+  { catalog: { services, instances }, cluster, problems, warnings, past }: SummaryProps,
+  headline: string,
+): string[] {
   if (cluster.state === "leaderless") return [t.frozen];
   if (cluster.state === "noQuorum" || isOutOfContact()) return [t.old];
   const empty = services.filter((service) => healthyCountOf(service) === 0);
