@@ -1,4 +1,4 @@
-/** With more than 300 members, the interval of the reports begins to grow. */
+/** warning-storm-5000.test.ts runs the same in a large pool. */
 import { itSurvivesWarningStorm } from "./warning-storm.ts";
 
-itSurvivesWarningStorm(400);
+itSurvivesWarningStorm(100);

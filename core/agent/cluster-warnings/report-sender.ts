@@ -39,14 +39,13 @@ export class ReportSender {
 
   /** Called once a second with the current warnings. */
   tick(now: Millis, warnings: readonly ReportedWarning[]): void {
-    if (warnings.length === 0 && now >= this.#expiresAt) {
-      this.#nextAt = undefined;
-      return;
-    }
-
     // The random start spreads the reports of agents that have lost their servers together.
-    this.#nextAt ??= now + randomBetween(this.#options.random, 0, reportInterval(this.#alive().length));
-    if (now >= this.#nextAt) this.#send(now, warnings);
+    if (this.#nextAt === undefined && warnings.length > 0)
+      this.#nextAt = now + randomBetween(this.#options.random, 0, reportInterval(this.#alive().length));
+    if (this.#nextAt === undefined || now < this.#nextAt) return;
+
+    if (warnings.length > 0 || now < this.#expiresAt) this.#send(now, warnings);
+    else this.#nextAt = undefined;
   }
 
   #send(now: Millis, warnings: readonly ReportedWarning[]): void {

@@ -1,5 +1,7 @@
 /** The reports in which agents tell the servers their warnings. */
 import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import {
   decodeReport,
@@ -16,6 +18,7 @@ import { knownWarningType } from "../../../core/warnings/known-types.ts";
 import { catalogSyncFailing, serversUnreachable } from "../../../core/warnings/network.ts";
 import type { Warning } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { root } from "../../support/system.ts";
 
 const reported: ReportedWarning = { code: "a", severity: "warning", since: 1, outdatesHealth: false };
 const member = (name: string, tags = {}): Member => standaloneMember(name, "10.0.0.1", 8301, tags);
@@ -64,6 +67,12 @@ describe("reports of warnings", () => {
     assert.ok(flapping.length > 0 && flapping.length <= send([server("s1")], () => true).length);
   });
 
+  it("an agent in a cluster of 5,000 members reports every 50 s", () => {
+    const members = [server("s1"), ...Array.from({ length: 4999 }, (_, at) => member(`c${at}`))];
+    const [first, second, ...more] = send(members, () => true);
+    assert.deepEqual([(second?.second ?? 0) - (first?.second ?? 0), more], [50, []]);
+  });
+
   it("health data is out of date if the sync fails, or if a client agent reaches no server", () => {
     const outdates = (one: Warning, isServer: boolean) => toReportedWarnings([one], isServer)[0]?.outdatesHealth;
     assert.equal(outdates(warning("token", [catalogSyncFailing.code]), true), true);
@@ -99,9 +108,9 @@ describe("reports of warnings", () => {
   });
 
   it("knownWarningType finds every type that core/warnings defines", async () => {
-    const folder = new URL("../../../core/warnings/", import.meta.url);
+    const folder = join(root, "core/warnings");
     for (const file of readdirSync(folder)) {
-      const exported: { code?: string }[] = Object.values(await import(new URL(file, folder).href));
+      const exported: { code?: string }[] = Object.values(await import(pathToFileURL(join(folder, file)).href));
       for (const { code } of exported)
         if (code !== undefined) assert.ok(knownWarningType(code), `Add ${file} to core/warnings/known-types.ts`);
     }

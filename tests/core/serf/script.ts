@@ -290,6 +290,9 @@ export class SerfScript {
       case "fragment":
         this.#print(`fragment ${event.way} ${event.partner}`);
         return;
+      case "direct":
+        this.#print(`direct message from ${event.from}`);
+        return;
       default:
         this.#print(`${event.kind} ${event.member.name}`);
     }
