@@ -16,6 +16,7 @@ import { GossipDriver } from "../swim/driver.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
+import type { Reachability } from "../swim/swim.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";
@@ -113,6 +114,8 @@ export interface Pool {
   probeNow(name: string): void;
   /** False while other members are alive, and none has probed this one at its present address. */
   isAddressAccepted(): boolean;
+  /** Undefined before the start, and once this member leaves, because nobody probes it then. */
+  reachability(): Reachability | undefined;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
@@ -398,6 +401,10 @@ class GossipPool implements Pool {
     return this.#running().swim.wasProbed || this.#alive().size === 0;
   }
 
+  reachability(): Reachability | undefined {
+    return this.#knownAtLeave === undefined ? this.#machine?.swim.reachability : undefined;
+  }
+
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {
     const machine = this.#running();
     const bytesMax = this.#options.serf?.userEventBytesMax ?? serfDefaults.userEventBytesMax;
@@ -437,7 +444,8 @@ class GossipPool implements Pool {
   sendDirect(to: readonly Member[], payload: Bytes): void {
     const machine = this.#running();
     this.#feed({ kind: "direct", to, payload });
-    if (this.#stopped || !machine.swim.probeNeededStream) return;
+    const isUdpBlocked = machine.swim.reachability.at(-1)?.isTcpOnly === true;
+    if (this.#stopped || !isUdpBlocked) return;
 
     const message = machine.encodeDirect(payload);
     for (const { address, port } of to) void this.#driver.sendUserByStream({ host: address, port }, message);

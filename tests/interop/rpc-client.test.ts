@@ -1,4 +1,5 @@
 /** The store of our client agent, with a real Consul server. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import { datacentersCall } from "../../core/endpoints/catalog.ts";
 import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
 import type { Runtime, Storage } from "../../core/ports/mod.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
+import { noWarnings } from "../../core/warnings/warnings.ts";
 import { testConfig } from "../core/endpoints/rpc-pair.ts";
 import { FakeHost } from "../support/fake-host.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -291,6 +293,7 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
     const { store } = servers;
     const state = new LocalState({ wall: () => 0 });
     const sync = new AntiEntropy({
+      warnings: noWarnings,
       tokens: { get: () => "" },
       ...ports,
       state,

@@ -18,19 +18,24 @@ export class ReportTable {
     const report = decodeReport(payload);
     if (report === undefined) return;
 
-    this.#reports.delete(from);
+    const key = keyOf(from, report.start);
+    this.#reports.delete(key);
     if (report.warnings.length === 0 || this.#reports.size >= reportsMax) return;
-    this.#reports.set(from, { report, expiresAt: now + Math.min(report.lifetime, reportLifetimeMax) });
+    this.#reports.set(key, { report, expiresAt: now + Math.min(report.lifetime, reportLifetimeMax) });
   }
 
   /** Called once a second. */
   deleteExpired(now: Millis): void {
-    for (const [name, { expiresAt }] of this.#reports) if (now >= expiresAt) this.#reports.delete(name);
+    for (const [key, { expiresAt }] of this.#reports) if (now >= expiresAt) this.#reports.delete(key);
   }
 
   /** The warnings that the member has reported since its last start. */
   warningsOf(member: Member): readonly ReportedWarning[] {
-    const report = this.#reports.get(member.name)?.report;
-    return report?.start === startOf(member) ? report.warnings : [];
+    return this.#reports.get(keyOf(member.name, startOf(member)))?.report.warnings ?? [];
   }
+}
+
+/** The start keeps a second agent with the same name from replacing the first one's report. */
+function keyOf(name: string, start: number): string {
+  return `${start} ${name}`;
 }

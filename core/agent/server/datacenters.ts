@@ -33,6 +33,8 @@ import type { Cancel } from "../../types/cancel.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Problem } from "../../warnings/group.ts";
+import { datacenterUnreachable } from "../../warnings/network.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";
@@ -181,6 +183,20 @@ export class DatacenterRouter {
       areaId,
       coordinates: maps.get(datacenter) as { node: string; coordinate: Coordinate }[],
     }));
+  }
+
+  /** Returns the datacenters of which no server responds, and asks their servers again soon. */
+  checkReachability(): readonly Problem[] {
+    const problems: Problem[] = [];
+    for (const [datacenter, servers] of this.#others) {
+      const failures = servers.connectionFailures();
+      if (failures.length === 0) continue;
+      // Without requests, the repair would go unnoticed for minutes. An offline list pings by itself.
+      if (!servers.offline) servers.checkServers();
+      const cause = failures.map(({ description }) => description).join("; ");
+      problems.push({ type: datacenterUnreachable, cause, subject: datacenter });
+    }
+    return problems;
   }
 
   /** Ends all waiting calls. Their error says that the agent is closing. */

@@ -10,9 +10,9 @@ import { messageOf } from "../../../core/types/errors.ts";
 import { isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
 import { aclFilteredHeaders, agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
-import type { Route } from "../extension.ts";
+import type { HttpReply, Route } from "../extension.ts";
 import { isPretty, readToken } from "../query.ts";
-import { type HttpReply, jsonReply } from "../reply.ts";
+import { jsonReply } from "../reply.ts";
 import type { HttpRequest } from "../route.ts";
 
 export function agentWarningsRoute({ agent }: ApiContext): Route {

@@ -97,6 +97,13 @@ describe("reports of warnings", () => {
     assert.deepEqual(table.warningsOf(member("c1")), [reported]);
   });
 
+  it("a second agent with a member's name does not replace that member's report", () => {
+    const table = new ReportTable();
+    table.receive(0, "c1", encodeReport({ start: 0, lifetime: 1000, warnings: [reported] }));
+    table.receive(0, "c1", encodeReport({ start: 7, lifetime: 1000, warnings: [{ ...reported, code: "b" }] }));
+    assert.deepEqual(table.warningsOf(member("c1")), [reported]);
+  });
+
   it("a server keeps a bounded number of reports, and makes room when they expire", () => {
     const table = new ReportTable();
     const report = encodeReport({ start: 0, lifetime: 1000, warnings: [reported] });
