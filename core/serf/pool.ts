@@ -444,7 +444,7 @@ class GossipPool implements Pool {
   sendDirect(to: readonly Member[], payload: Bytes): void {
     const machine = this.#running();
     this.#feed({ kind: "direct", to, payload });
-    const isUdpBlocked = machine.swim.reachability.at(-1)?.isTcpOnly === true;
+    const isUdpBlocked = machine.swim.reachability.recentProbes.at(-1)?.isTcpOnly === true;
     if (this.#stopped || !isUdpBlocked) return;
 
     const message = machine.encodeDirect(payload);
