@@ -58,6 +58,7 @@ describe("warnings in the web UI", needsChromium, () => {
       await sees(page, "Two instances may have failed unnoticed.");
       await sees(page.locator(".warnings li").first(), serversUnreachable.summary);
       await sees(page.locator(".tile").filter({ hasText: "db" }), "Unknown");
+      await sees(page.locator(".lanes"), "health data out of date");
       await sees(page, "2 of 4 passing");
       await accessible(page);
     }));

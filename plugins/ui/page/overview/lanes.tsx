@@ -9,6 +9,7 @@ import type { RecentHistory } from "../catalog/history.ts";
 import { t as common } from "../catalog/messages.ts";
 import { type Catalog, serfCheckId } from "../catalog/model.ts";
 import type { TimeRange } from "../catalog/spans.ts";
+import { useShownHealth } from "../catalog/warnings.ts";
 import { HealthIcon, healthLabels, Icon, SegmentedControl } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 import { fittingTimeWindow, type Lane, lanesOf, outcomeOf } from "./timeline.ts";
@@ -65,6 +66,8 @@ export function ProblemTimeline({ catalog, past }: { catalog: Catalog; past: Rec
 
 function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: TimeRange }) {
   const { kind, name, subject, health, spans } = lane;
+  const shownHealth = useShownHealth();
+  const isOutOfDate = subject !== undefined && shownHealth(subject) !== health;
   const periods = useMemo(() => past.of(subject ?? { kind, name }), [lane, past]).filter(({ to }) => to > axis.from);
   const outcome = outcomeOf(periods, [
     ...spans,
@@ -79,11 +82,12 @@ function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: Time
   const outcomeKind = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
   const told = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);
   const note = health === "maint" && displayName(spans.find((span) => span.health === health)?.check.Notes ?? "");
-  const caption = note || (outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told);
+  const history = outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told;
+  const caption = isOutOfDate ? common.outdates : note || history;
   return (
     <>
       <a class="lab" href={subject ? href([`${kind}s`, name]) : href(["events"], { about: name })}>
-        <HealthIcon health={health} spoken />
+        <HealthIcon health={isOutOfDate ? "lost" : health} spoken />
         <span class="cut">{displayName(name)}</span>
       </a>
       <div class="lane">
