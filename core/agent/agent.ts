@@ -15,6 +15,7 @@
  *   local/, checks/       the services and checks of this agent, and running the checks
  *   acl/                  ACL enforcement
  *   cache/, events/       the agent cache, and user events
+ *   cluster-warnings/     the warnings of the other agents
  *   extension.ts          for plugins that extend a server
  *   internal.ts           the internals that built-in features use
  *
@@ -58,6 +59,7 @@ import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
+import { ClusterWarnings } from "./cluster-warnings/cluster-warnings.ts";
 import { Events } from "./events/events.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { CentralConfig } from "./local/central-config.ts";
@@ -130,6 +132,7 @@ export class Agent implements AgentApi {
   readonly autopilot: Role["autopilot"];
   readonly hooks: Hooks;
   readonly warnings: Warnings;
+  readonly clusterWarnings: ClusterWarnings;
 
   readonly #dependencies: AgentDependencies;
   readonly #logger: Logger;
@@ -193,6 +196,7 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     this.snapshots = snapshots;
     this.keyring = keyring;
+    this.clusterWarnings = new ClusterWarnings({ clock, random: random.fork("warnings"), agent: this, role: this.#role });
 
     const persisted =
       config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
@@ -551,6 +555,8 @@ export class Agent implements AgentApi {
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
+      onDirectMessage: (from, payload) => this.clusterWarnings.receive(from, payload),
+      agentRpcMethods: () => this.clusterWarnings.rpcMethods(),
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onFullSyncNeeded: () => {
@@ -631,6 +637,7 @@ export class Agent implements AgentApi {
     this.#joinWarnings.set(this.#joins.problems());
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
+    this.clusterWarnings.tick();
   }
 
   #configureMetrics(sinks: readonly MetricListener[]): void {

@@ -14,7 +14,7 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { emptyBytes } from "../types/bytes.ts";
+import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
@@ -344,6 +344,15 @@ export class GossipDriver {
       this.#step({ kind: "datagram", from: stream.remote, message });
     } else if (message !== undefined) {
       this.#complain(`memberlist: Received invalid msgType (${message.kind}) from=${formatAddress(stream.remote)}`);
+    }
+  }
+
+  /** Sends a user message over a stream. Never rejects: the message may be lost, like a datagram. */
+  async sendUserByStream(to: Address, payload: Bytes): Promise<void> {
+    try {
+      await this.#exchange(to, { kind: "user", payload }, this.#streamTimeout);
+    } catch (error) {
+      this.#ports.logger.log("debug", `memberlist: Failed to send a message to ${formatAddress(to)}: ${messageOf(error)}`);
     }
   }
 

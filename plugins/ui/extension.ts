@@ -7,7 +7,7 @@ import { assert } from "../../core/types/errors.ts";
 import type { PageConfig } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
 
-export { backupState, type SnapshotSchedule } from "./rules/backup.ts";
+export type { SnapshotSchedule } from "./rules/backup.ts";
 export {
   type AutopilotHealthResponse,
   clusterHealth,
@@ -17,7 +17,7 @@ export {
   memberVersionText,
   type Peer,
 } from "./rules/cluster.ts";
-export { activeRootExpiry, type CaRoots, certificateExpiries, type Metrics, memoryUse } from "./rules/metrics.ts";
+export { groupWarnings, type MemberWarnings, type WarningGroup } from "./rules/warnings.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageConfig = () => ({})): PageRoute {

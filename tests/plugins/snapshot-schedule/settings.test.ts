@@ -1,5 +1,4 @@
 import { parseSettings } from "../../../plugins/snapshot-schedule/settings.ts";
-import { backupState } from "../../../plugins/ui/rules/backup.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the snapshot_schedule block", () => {
@@ -38,14 +37,5 @@ describe("the snapshot_schedule block", () => {
         () => parseSettings(section),
         ({ message }: Error) => error.test(message) && !message.includes("SECRET"),
       );
-  });
-});
-
-describe("backupState", () => {
-  it("backupState is overdue after two snapshot intervals plus a minute, and failing after an error", () => {
-    const on = { Enabled: true, IntervalSeconds: 3600, LastSuccess: null, LastError: "" };
-    const aged = (AgeSeconds: number) => ({ ...on, LastSuccess: { Name: "a.snap", AgeSeconds } });
-    const schedules = [{ ...on, Enabled: false }, on, aged(7260), aged(7261), { ...aged(7261), LastError: "full" }];
-    assert.deepEqual(schedules.map(backupState), ["off", "pending", "ok", "overdue", "failing"]);
   });
 });

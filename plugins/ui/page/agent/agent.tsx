@@ -16,7 +16,8 @@ import { durationText, minute, now, timeText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
 import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
-import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
+import { OwnWarnings } from "../catalog/warning-list.tsx";
+import { LoadingOrError, Time } from "../parts/parts.ts";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";
@@ -38,6 +39,7 @@ export function Page() {
           <span class="dim">{t.about(config.Server, displayName(config.Datacenter), displayName(agentVersionText()))}</span>
         )}
       </div>
+      <OwnWarnings showsNone />
       {metrics.data ? (
         <div class="stack">
           <Charts metrics={metrics.data} />
@@ -55,27 +57,22 @@ export function Page() {
   );
 }
 
-const healthOfCertificate = { valid: "ok", expiring: "warn", expired: "crit" } as const;
-
 function Certificates({ metrics }: { metrics: Metrics }) {
   const debug = self.value?.DebugConfig;
   const roots = useLive<CaRoots>(debug?.ConnectEnabled ? "connect/ca/roots" : undefined, {
     every: minute,
     query: { dc: undefined, existing: "true" },
   });
-  const own = certificateExpiries(metrics, debug?.AutoEncryptTLS === true);
+  const own = certificateExpiries(metrics);
   const time = now.value;
   const all = [...own, ...activeRootExpiry(roots.data, time)];
   return (
     <Card title={t.certificates}>
       <ul class="rows">
-        {all.map(({ name, left, state }) => (
+        {all.map(({ name, left }) => (
           <li key={name}>
-            <HealthIcon health={healthOfCertificate[state]} />
             <span class="grow">{t.certificateNames[name]}</span>
-            <span class={state === "valid" ? "dim" : "medium"}>
-              {t.expiry(state === "expired", durationText(Math.abs(left)))}
-            </span>
+            <span class="dim">{t.expiry(left <= 0, durationText(Math.abs(left)))}</span>
             <span class="faint no-phone">
               <Time at={time + left}>{timeText(time + left, "date")}</Time>
             </span>

@@ -10,6 +10,7 @@ import { t as common } from "../catalog/messages.ts";
 import { healthOf, hostPortOf, type Instance, isInDns, type Service, serfCheckId, severity } from "../catalog/model.ts";
 import { commandsOf } from "../catalog/repairs.tsx";
 import { leadingFiltersPattern, matcher } from "../catalog/search.ts";
+import { useAgentWarnings, useShownHealth } from "../catalog/warnings.ts";
 import { HealthIcon, SearchField } from "../parts/parts.ts";
 import { isHoveredOrFocused, useRowNavigation, useStableOrder } from "../parts/steady.ts";
 import { CheckCard } from "./check.tsx";
@@ -51,7 +52,8 @@ function Few({ service, chosen, past }: InstancesProps) {
 function Many({ service: { instances }, chosen, past }: InstancesProps) {
   const text = route.value.query.get("q") ?? "";
   const found = useMemo(() => instances.filter(matcher(text)), [instances, text]);
-  const open = instances.find(({ key, health }) => (chosen === undefined ? health !== "ok" : key === chosen));
+  const shownHealth = useShownHealth();
+  const open = instances.find((one) => (chosen === undefined ? shownHealth(one) !== "ok" : one.key === chosen));
   return (
     <>
       {open && (
@@ -80,6 +82,8 @@ interface RowProps {
 
 function Row({ instance, chosen, polls, past }: RowProps) {
   const { health, node, record } = instance;
+  const shownHealth = useShownHealth()(instance);
+  const outOfDateReason = useAgentWarnings().outOfDate.get(node.name);
   const element = useRef<HTMLDivElement>(null);
   const [focused, setFocused] = useState(false);
   useRowCommands(focused ? commandsOf(instance) : []);
@@ -102,7 +106,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
       onFocusOut={() => setFocused(false)}
     >
       <div class="top">
-        <HealthIcon health={health} spoken />
+        <HealthIcon health={shownHealth} spoken />
         <div class="which">
           <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
             <b>{displayName(node.name)}</b> <span class="faint mono no-phone">{displayName(hostPortOf(instance))}</span>
@@ -110,11 +114,18 @@ function Row({ instance, chosen, polls, past }: RowProps) {
           <InstanceLabels instance={instance} />
         </div>
         <div class="small no-phone dim">
-          {health === "ok" ? t.passingWith(checks.length) : <HealthWithSince subject={instance} />}
+          {shownHealth === "ok" && t.passingWith(checks.length)}
+          {shownHealth !== health && <b class="medium">{common.outOfDate}</b>}
+          {health !== "ok" && <HealthWithSince subject={instance} />}
         </div>
         <div class="no-phone day-pulse">{past && <HealthTimeline subject={instance} past={past} />}</div>
         <InstanceButtons instance={instance} />
       </div>
+      {outOfDateReason && (
+        <p class="instance-note">
+          {common.outOfDateNode} <span lang="en">{outOfDateReason}</span>
+        </p>
+      )}
       <SidecarNote instance={instance} />
       {open &&
         checks
@@ -151,7 +162,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
 function SidecarNote({ instance }: { instance: Instance }) {
   if (instance.health === instance.ownHealth) return null;
   return (
-    <p class="sidecar-note">
+    <p class="instance-note">
       {t.sidecarFails[instance.health]}
       {isInDns(instance) && t.dnsIgnores}
     </p>
