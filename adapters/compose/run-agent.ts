@@ -40,6 +40,8 @@ import { type Feature, refuseUnsupportedServices, requireConfiguredFeatures, wit
 import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
 import type { AgentPlugin, PreparedPlugins } from "./user-plugins.ts";
+import { logOutputFailing } from "../../core/warnings/resources.ts";
+import type { WarningRelay } from "../../core/warnings/relay.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -53,6 +55,7 @@ export interface RunAgentOptions {
     readonly host: Host;
     readonly logger: RootLogger;
     readonly metrics: MetricsReader;
+    readonly warnings: WarningRelay;
     releaseMemory?(): void;
   };
   readonly plugins: readonly AgentPlugin[];
@@ -99,7 +102,7 @@ async function run(given: RunAgentOptions): Promise<number> {
   const log = logger.child("agent");
   logger.setLevel(config.logLevel);
   logger.setJson(config.logJson);
-  const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
+  const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, runtime));
   const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
   const prepared = await preparePlugins(container, options, config);
   host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
@@ -326,7 +329,7 @@ function withSyslog(files: LogFiles, setSyslogLevel: (level: LogLevel) => void):
  * Adds the configured log file, which receives every line too. Rejects with `config-invalid` if it
  * cannot be written for another reason than a disk that is full, read-only or broken.
  */
-async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgentOptions["runtime"]): Promise<LogFiles> {
+async function openLogFile(config: AgentConfig, { host, logger, clock, warnings }: RunAgentOptions["runtime"]): Promise<LogFiles> {
   if (config.logFile === "") return { setLevel: () => {}, flushed: async () => {} };
   const file = new LogFile({
     path: config.logFile,
@@ -335,6 +338,7 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     maxFiles: config.logRotateMaxFiles,
     host,
     clock,
+    warnings,
     missing: (lines) => logger.line("warn", "agent", "Dropped log lines", { lines }),
     onError: (reason) => host.stderr(`consul: cannot write the log file: ${reason}\n`),
   });
@@ -373,15 +377,11 @@ async function writePidFile(host: Host, path: string): Promise<void> {
 const severities: Readonly<Record<string, number>> = { TRACE: 7, DEBUG: 6, INFO: 5, WARN: 4, ERROR: 3 };
 const severityOfOthers = 5;
 
-interface Sinks {
-  addSink(take: (line: string) => void, options: { readonly level: LogLevel; readonly json: boolean }): () => void;
-}
-
 /**
  * Sends the log to the machine's log daemon as well, if the configuration says so. If the daemon is
  * away, its lines are lost, and the agent says so once.
  */
-function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "syslog" | "stderr">): (level: LogLevel) => void {
+function followBySyslog(config: AgentConfig, { host, logger, warnings }: RunAgentOptions["runtime"]): (level: LogLevel) => void {
   if (!config.enableSyslog) return () => {};
   if (host.syslog === undefined)
     throw new AgentError("not-supported", {
@@ -393,9 +393,11 @@ function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "sy
     try {
       host.syslog?.({ priority: config.syslogFacility * 8 + (severities[level] ?? severityOfOthers), message: line });
       hasFailed = false;
+      warnings.clear(logOutputFailing, "syslog");
     } catch (error) {
       if (!hasFailed) host.stderr(`consul: the log does not reach syslog: ${messageOf(error)}\n`);
       hasFailed = true;
+      warnings.raise(logOutputFailing, messageOf(error), "syslog");
     }
   };
   const attach = (level: LogLevel) => logger.addSink(take, { level, json: config.logJson });

@@ -50,7 +50,7 @@ export class ConnectionAdmission {
 
   logLackOfDescriptors(client: string): void {
     const message = `Closing connections, because too few file descriptors are left for their client. ${descriptorsRemedy}`;
-    this.#resourceExhaustion.log(message, { client });
+    this.#resourceExhaustion.log(message, { client }, "file descriptors");
   }
 
   /** Like `take`, but closes a connection of a larger peer without a credential to get its slot. */
@@ -70,8 +70,10 @@ export class ConnectionAdmission {
    */
   openAccount(owner: AccountOwner, setting?: string): Account | undefined {
     const fields = { client: owner.host, port: owner.port };
-    const onRefused: AccountOwner["onRefused"] = (limit) =>
-      this.#resourceExhaustion.log(limit === "memory" ? this.#describeLackOfMemory() : describeUnverifiedLimit(setting), fields);
+    const onRefused: AccountOwner["onRefused"] = (limit) => {
+      const message = limit === "memory" ? this.#describeLackOfMemory() : describeUnverifiedLimit(setting);
+      this.#resourceExhaustion.log(message, fields, "memory for connections");
+    };
     const evict = (): void => {
       onRefused("memory");
       owner.evict();

@@ -26,6 +26,7 @@ import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { keepAliveDelay } from "./streams.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 /**
  * Most time from the first byte of a request to the end of its head. This limits how long a client
@@ -90,8 +91,9 @@ export function createHttpServer(
   logger: Logger,
   admission: ConnectionAdmission,
   open: OpenListener = openListener,
+  warnings?: WarningSink,
 ): HttpServer {
-  const refusals = new RefusalLog(clock, logger);
+  const refusals = new RefusalLog(clock, logger, warnings);
   const clients = new PerIpLimiter(admission, refusals);
   const turns = new SharedTurns(clock);
   const queue = new RequestQueue(clock);

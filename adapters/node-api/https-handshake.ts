@@ -52,9 +52,8 @@ export class HttpsHandshakes {
     const { host } = stream.remote;
     const timer = pauseAwareClock(clock).after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
     const leave = this.#slots.take(host, () => {
-      this.#refusals.log(`Closing HTTPS connections, because too many handshakes are under way. ${descriptorsRemedy}`, {
-        client: host,
-      });
+      const message = `Closing HTTPS connections, because too many handshakes are under way. ${descriptorsRemedy}`;
+      this.#refusals.log(message, { client: host }, "file descriptors");
       stream.abort(new Error("too many handshakes are under way"));
     });
     try {

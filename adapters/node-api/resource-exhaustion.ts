@@ -6,6 +6,8 @@ import type { Millis } from "../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
+import { noWarnings, type WarningSink } from "../../core/warnings/warnings.ts";
+import { resourcesExhausted } from "../../core/warnings/resources.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
@@ -33,10 +35,12 @@ export function isOutOfFileDescriptors(): boolean {
 export class ExhaustionRetrier {
   readonly #clock: Clock;
   readonly #refusals: RefusalLog;
+  readonly #warnings: WarningSink;
 
-  constructor(clock: Clock, logger: Pick<Logger, "log">) {
+  constructor(clock: Clock, logger: Pick<Logger, "log">, warnings: WarningSink = noWarnings) {
     this.#clock = clock;
-    this.#refusals = new RefusalLog(clock, logger);
+    this.#refusals = new RefusalLog(clock, logger, warnings);
+    this.#warnings = warnings;
   }
 
   /**
@@ -53,6 +57,7 @@ export class ExhaustionRetrier {
       } catch (error) {
         if (!isResourceExhaustion(error) || this.#clock.monotonic() + pause >= deadline) throw error;
         this.log("The system is out of resources; waiting until some are free", { error: goErrorText(error) });
+        this.#warnings.raise(resourcesExhausted, goErrorText(error));
       }
       await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     }
@@ -73,8 +78,8 @@ export class ExhaustionRetrier {
     }
   }
 
-  /** Logs a message, unless it was logged within the last minute. */
-  log(message: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#refusals.log(message, fields);
+  /** Like {@link RefusalLog.log}. */
+  log(message: string, fields: Readonly<Record<string, unknown>>, limit?: string): void {
+    this.#refusals.log(message, fields, limit);
   }
 }

@@ -24,7 +24,7 @@ import type { ProcessRunner } from "../../core/ports/process-runner.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
-import type { LogLevel, LogMonitor } from "../../core/ports/telemetry.ts";
+import type { Logger, LogLevel, LogMonitor } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
@@ -49,6 +49,7 @@ import { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
+import { WarningRelay } from "../../core/warnings/relay.ts";
 
 /** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
 const bindTimeout: Millis = 1_000;
@@ -72,6 +73,7 @@ export interface FullRuntime extends Runtime {
   readonly logger: RootLogger;
   readonly logFollow: LogMonitor;
   readonly metrics: MetricsReader;
+  readonly warnings: WarningRelay;
   readonly datagrams: Datagrams;
   readonly streams: Streams;
   readonly tls: Tls;
@@ -107,9 +109,9 @@ export interface RuntimeSpecificParts {
 export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: RuntimeOptions): FullRuntime {
   const clock = createClock(parts.soon);
   const crypto = createCrypto(parts.aes192);
-  const resourceExhaustion = new ExhaustionRetrier(clock, {
-    log: (level, message, fields) => logger.log(level, message, fields),
-  });
+  const warnings = new WarningRelay();
+  const laterLogger: Pick<Logger, "log"> = { log: (level, message, fields) => logger.log(level, message, fields) };
+  const resourceExhaustion = new ExhaustionRetrier(clock, laterLogger, warnings);
   const host = createHost(clock, resourceExhaustion, parts.outputSink);
   const { logger, metrics } = createTelemetry({
     clock,
@@ -152,13 +154,14 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     logger,
     logFollow: { follow: (options, take) => logger.addSink(take, options) },
     metrics,
+    warnings,
     tls,
     certificates,
     compression,
     datagrams,
     streams,
     processes: createProcesses(clock, resourceExhaustion),
-    httpServer: createHttpServer(clock, logger, admission, listeners),
+    httpServer: createHttpServer(clock, logger, admission, listeners, warnings),
     http2: createHttp2(clock),
     httpClient: createHttpClient({
       clock,
@@ -170,7 +173,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     bootId: () => import("./boot-id.ts").then(({ bootId }) => bootId()),
     async openStorage(dataDirectory) {
       const { openStorage } = await import("./storage.ts");
-      return openStorage({ dataDirectory, clock, crypto, logger });
+      return openStorage({ dataDirectory, clock, crypto, logger, warnings });
     },
   };
 }

@@ -35,6 +35,7 @@ import {
 import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ExhaustionRetrier } from "./resource-exhaustion.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 export interface OpenStorageOptions {
   /** Created if it is missing. Undefined: everything is kept in memory. */
@@ -42,6 +43,7 @@ export interface OpenStorageOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   /** Default: node:fs. */
   readonly fileSystem?: FileSystem;
 }
@@ -52,10 +54,10 @@ export interface OpenStorageOptions {
  * is read-only, is opened without it. Each write then tries to take the lock first.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
-  const { dataDirectory, clock, crypto, logger } = options;
+  const { dataDirectory, clock, crypto, logger, warnings } = options;
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
-  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ExhaustionRetrier(clock, logger));
+  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ExhaustionRetrier(clock, logger, warnings));
   const lock = new DirectoryClaim(root, unguarded, options);
   try {
     let fileSystem = unguarded;

@@ -19,6 +19,8 @@ import type { Host } from "../../core/ports/host.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
+import { logOutputFailing } from "../../core/warnings/resources.ts";
 
 export interface LogFileOptions {
   /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */
@@ -39,6 +41,7 @@ export interface LogFileOptions {
    * succeeded.
    */
   readonly onError: (reason: string) => void;
+  readonly warnings?: WarningSink | undefined;
 }
 
 /** Most UTF-16 units of lines that wait for the disk. */
@@ -93,9 +96,11 @@ export class LogFile {
       try {
         await this.#append(taken.lines);
         this.#broken = false;
+        this.#options.warnings?.clear(logOutputFailing, "log_file");
       } catch (error) {
         this.#waiting.lose(taken);
         this.#torn = true;
+        this.#options.warnings?.raise(logOutputFailing, messageOf(error), "log_file");
         this.#reportError(messageOf(error));
         break;
       }

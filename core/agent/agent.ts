@@ -76,6 +76,9 @@ import type { createServer } from "./server/server.ts";
 import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
 import { WarningReporter } from "./warning-reporter.ts";
+import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
+import { withWriteWarnings } from "./file-warnings.ts";
+import { PauseDetector } from "./pause-detector.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -144,26 +147,31 @@ export class Agent implements AgentApi {
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   readonly #warningReporter: WarningReporter;
+  readonly #pauses: PauseDetector;
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
   #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
+  #unfollowRuntimeWarnings: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
   #onTokenSet: (() => void) | undefined;
   #left = false;
 
   constructor(dependencies: AgentDependencies) {
-    const { runtime, storage, config, nodeId, plugins } = dependencies;
+    const { runtime, config, nodeId, plugins } = dependencies;
     const { clock, crypto, random, metrics, host } = runtime;
+    const warnings = new Warnings(clock);
+    const storage = withWriteWarnings(dependencies.storage, warnings);
     const logger = runtime.logger.child("agent");
     const tokens = this.#createTokens(storage, logger);
     const state = new LocalState(clock);
     this.tokens = tokens;
-    this.#dependencies = dependencies;
+    this.#dependencies = { ...dependencies, storage };
     this.#config = config;
     this.#logger = logger;
     this.#localState = state;
-    this.warnings = new Warnings(clock);
+    this.warnings = warnings;
+    this.#pauses = new PauseDetector(clock, warnings);
     this.#warningReporter = new WarningReporter({ logger, metrics });
     this.#configureMetrics([]);
     this.nodeId = nodeId;
@@ -193,9 +201,9 @@ export class Agent implements AgentApi {
     this.keyring = keyring;
 
     const persisted =
-      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
+      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger, warnings });
     if (config.enableCentralServiceConfig)
-      this.#central = new CentralConfig({ clock, logger, tokens, state, cache: this.cache, persisted });
+      this.#central = new CentralConfig({ clock, logger, warnings, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
     const node = () => this.#nodeInfo();
@@ -255,6 +263,7 @@ export class Agent implements AgentApi {
 
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
+    this.#unfollowRuntimeWarnings = this.#dependencies.runtime.warnings?.forwardTo(this.warnings);
     try {
       this.cacheBudget.caches.push(decodedServiceTags);
       this.cacheBudget.start();
@@ -317,8 +326,8 @@ export class Agent implements AgentApi {
    * the catalog.
    */
   reload(): Promise<void> {
-    const reloaded = this.#reloading.catch(() => {}).then(() => this.#reload());
-    this.#reloading = reloaded;
+    const reloaded = this.#reloading.then(() => this.#reload());
+    this.#reloading = reloaded.catch((error: unknown) => this.warnings.raise(reloadFailed, messageOf(error)));
     return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
   }
 
@@ -327,8 +336,12 @@ export class Agent implements AgentApi {
     const { runtime, readConfig, configFiles = [] } = this.#dependencies;
     if (runtime.fileWatch === undefined || readConfig === undefined) return;
     const reloadIfDifferent = async (): Promise<void> => {
-      const { applied, ignored } = planReload(this.#config, await readConfig());
-      if (applied.length + ignored.length === 0) return;
+      const read = await readConfig().catch((error: unknown) => {
+        this.warnings.raise(reloadFailed, messageOf(error));
+        throw error;
+      });
+      const { applied, ignored } = planReload(this.#config, read);
+      if (applied.length + ignored.length === 0) return this.#onReloaded([]);
       this.#logger.log("info", "Configuration files have changed. Reloading configuration...");
       await this.reload();
     };
@@ -343,10 +356,12 @@ export class Agent implements AgentApi {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
+    let ignoredKeys: readonly string[] = [];
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      for (const key of plan.ignored.map(keyOfField))
+      ignoredKeys = plan.ignored.map(keyOfField);
+      for (const key of ignoredKeys)
         this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
@@ -368,7 +383,15 @@ export class Agent implements AgentApi {
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
+    this.#onReloaded(ignoredKeys);
     await this.#role.reconfigure?.();
+  }
+
+  /** Called when the agent runs with its configuration files, except for `ignoredKeys`. */
+  #onReloaded(ignoredKeys: readonly string[]): void {
+    this.warnings.clear(reloadFailed);
+    if (ignoredKeys.length === 0) this.warnings.clear(restartRequired);
+    else this.warnings.raise(restartRequired, `These settings have changed: ${ignoredKeys.join(", ")}`);
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
@@ -439,6 +462,7 @@ export class Agent implements AgentApi {
     await this.#plugins.drain();
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
+    this.#unfollowRuntimeWarnings?.();
     this.tls.stop();
     this.#joins.stop();
     this.#metrics.stop();
@@ -481,6 +505,7 @@ export class Agent implements AgentApi {
       limits,
       requestLimiter: this.#role.requestLimiter,
       logger: runtime.logger.child("agent"),
+      warnings: this.warnings,
       metrics,
       tokens,
       reboot: this.#reboot,
@@ -495,6 +520,7 @@ export class Agent implements AgentApi {
     return new Reboot({
       clock: runtime.clock,
       logger: this.#logger,
+      warnings: this.warnings,
       files: storage.files,
       node: () => this.#nodeInfo(),
       store: server?.store ?? store,
@@ -581,6 +607,7 @@ export class Agent implements AgentApi {
       config: () => this.#config,
       hooks: this.hooks,
       logger,
+      warnings: this.warnings,
       clock,
       random: random.fork("registrations"),
       admit: (bytes) => this.#role.admitRegistration?.(bytes),
@@ -622,6 +649,7 @@ export class Agent implements AgentApi {
     this.tls.expiry.emitMetrics();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+    this.#pauses.tick();
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
   }

@@ -29,6 +29,7 @@ import type { Counter, Logger, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
 import type { Reboot } from "./local/reboot.ts";
 import type { RequestAdmission } from "./role.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 
 export interface AgentStoreOptions {
   /** The store of the server or client role. */
@@ -37,6 +38,7 @@ export interface AgentStoreOptions {
   readonly limits: () => AgentConfig["limits"];
   readonly requestLimiter?: RequestAdmission | undefined;
   readonly logger: Pick<Logger, "log">;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
@@ -58,7 +60,8 @@ export class AgentStore implements StoreApi {
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, requestLimiter, logger, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
+  constructor(options: AgentStoreOptions) {
+    const { store, clock, limits, requestLimiter, logger, warnings, metrics, tokens, reboot, onSessionCreated } = options;
     this.#onSessionCreated = onSessionCreated;
     this.#store = store;
     this.#tokens = tokens;
@@ -66,7 +69,7 @@ export class AgentStore implements StoreApi {
     this.#clock = clock;
     this.#limits = limits;
     this.#requestLimiter = requestLimiter;
-    this.#refusals = new RefusalLog(clock, logger);
+    this.#refusals = new RefusalLog(clock, logger, warnings);
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
     this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
@@ -164,10 +167,8 @@ export class AgentStore implements StoreApi {
     this.#calls.add(1);
     if (this.#limit.take(this.#clock.monotonic(), rpcRate, rpcMaxBurst)) return;
     this.#exceeded.add(1);
-    this.#refusals.log("Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst", {
-      rate: rpcRate,
-      burst: rpcMaxBurst,
-    });
+    const message = "Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst";
+    this.#refusals.log(message, { rate: rpcRate, burst: rpcMaxBurst }, "limits.rpc_rate");
     throw new AgentError("rate-limited", { message: "RPC rate limit exceeded" });
   }
 }

@@ -21,6 +21,7 @@ import { AgentError, hasErrorCode } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { memoryRemedy, memoryShareBytes, unlimitedMemory } from "./memory-shares.ts";
 import { RefusalLog } from "./refusal-log.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 
 /** A response up to this size arrives in one frame. It is not counted, and never waits. */
 const uncountedBytesMax = 32 * 1024;
@@ -35,6 +36,7 @@ const waitMax: Millis = 60_000;
 export interface ResponseBudgetOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "log">;
+  readonly warnings?: WarningSink | undefined;
   readonly part: "responses" | "forwardedResponses";
   /** Without them, no call waits. */
   readonly limits: MemorySizes | undefined;
@@ -63,9 +65,10 @@ export function createResponseBudget(
   part: ResponseBudgetOptions["part"],
   { clock, memory, streams }: Pick<Runtime, "clock" | "memory" | "streams">,
   logger: Logger,
+  warnings: WarningSink,
 ): ResponseBudget {
   const onGarbage = (length: number): void => streams?.budget?.().noteGarbage(length);
-  return new ResponseBudget({ clock, logger, part, limits: memory?.limits(), onGarbage });
+  return new ResponseBudget({ clock, logger, warnings, part, limits: memory?.limits(), onGarbage });
 }
 
 export class ResponseBudget {
@@ -84,7 +87,7 @@ export class ResponseBudget {
     this.#options = options;
     this.#bytesMax = memoryShareBytes(part, limits) / memoryPerByte;
     this.#remedy = memoryRemedy(part, limits);
-    this.#refusals = new RefusalLog(clock, logger);
+    this.#refusals = new RefusalLog(clock, logger, options.warnings);
   }
 
   /**
@@ -108,7 +111,8 @@ export class ResponseBudget {
   async waitForRoom(response: ArrivingResponse, cancel: Cancel | undefined): Promise<void> {
     const { method } = response;
     const claim = this.#claims.get(response) as Claim;
-    this.#refusals.log(`Delaying reads, because too little memory is left for their responses. ${this.#remedy}`, { method });
+    const delaying = `Delaying reads, because too little memory is left for their responses. ${this.#remedy}`;
+    this.#refusals.log(delaying, { method }, "memory for responses");
 
     // Doubling bounds the number of attempts.
     const bytes = 2 * response.received;

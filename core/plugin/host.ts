@@ -12,7 +12,7 @@ import type { ListenAddress } from "../config/config.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../ports/mod.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { pluginFailed } from "../warnings/plugins.ts";
+import { pluginErrors, pluginFailed } from "../warnings/plugins.ts";
 import type { Hooks } from "./hooks.ts";
 import type { ExtensionPoint, InternalContext, InternalPlugin, Lifecycle } from "./plugin.ts";
 
@@ -38,6 +38,8 @@ export class PluginHost {
   readonly #ordered: readonly AnyPlugin[];
   readonly #extensions = new Map<string, unknown[]>();
   readonly #addresses = new Map<string, ListenAddress[]>();
+  /** As of the last call of {@link raiseWarnings}. */
+  readonly #errorCounts = new Map<AnyPlugin, number>();
   readonly #lifecycles: { readonly name: string; readonly lifecycle: Lifecycle | undefined }[] = [];
   readonly #started: { readonly name: string; readonly lifecycle: Lifecycle }[] = [];
 
@@ -74,12 +76,18 @@ export class PluginHost {
     return this.#ordered.map((plugin) => plugin.status?.() ?? { name: plugin.name, ...builtIn });
   }
 
-  /** Raises a warning for each plugin that has failed. No plugin recovers from that state. */
+  /** Call this once a second. No plugin recovers from the state "failed". */
   raiseWarnings(): void {
+    const { warnings } = this.#options.agent;
     for (const plugin of this.#ordered) {
       const status = plugin.status?.();
-      if (status?.state !== "failed") continue;
-      this.#options.agent.warnings.raise(pluginFailed, `The plugin "${status.name}" ${status.lastError?.message}`, status.name);
+      if (status?.lastError === undefined) continue;
+
+      const hasNewErrors = status.errorCount !== this.#errorCounts.get(plugin);
+      this.#errorCounts.set(plugin, status.errorCount);
+      const cause = `The plugin "${status.name}" ${status.lastError.message}`;
+      if (status.state === "failed") warnings.raise(pluginFailed, cause, status.name);
+      else if (hasNewErrors) warnings.raise(pluginErrors, cause, status.name);
     }
   }
 

@@ -85,11 +85,13 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 
 // Warnings.
 
+export { certExpiryWarningWindow, isSnapshotOverdue } from "../types/thresholds.ts";
+export { noLeader } from "../warnings/network.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 
 // Bytes, text and JSON.
 
-export { parseDuration } from "../go/duration.ts";
+export { formatDuration, parseDuration } from "../go/duration.ts";
 export { parseExactJson } from "../go/json.ts";
 export { parseBool } from "../go/numbers.ts";
 export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";

@@ -2,6 +2,7 @@
  * Every port in one list. A runtime implements them, and they are the only access that core and
  * plugins have to the outside.
  */
+import type { RuntimeWarnings } from "../warnings/relay.ts";
 import type { Alarms } from "./alarms.ts";
 import type { Certificates } from "./certificates.ts";
 import type { Clock } from "./clock.ts";
@@ -71,6 +72,7 @@ export interface Runtime {
   readonly logFollow?: LogMonitor;
   readonly compression?: Compression;
   readonly alarms?: Alarms;
+  readonly warnings?: RuntimeWarnings;
 }
 
 /** The name of a port of {@link Runtime}, such as "httpClient". Plugins list them in `needs`. */

@@ -43,6 +43,8 @@ import { isSnapshotDueOnSmallDisk, type SmallDisk, uncoveredBytesOf } from "./sn
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { AppliedProposal } from "./waiters.ts";
 import { WriteFailureBackoff } from "./write-failures.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
 
 /**
  * The state machine is given at most so many entries at once. When it has worked for
@@ -79,6 +81,7 @@ export interface RaftDriverOptions {
   readonly store: RaftStore;
   readonly snapshots: SnapshotStore;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics?: Metrics;
   /**
    * Applies committed entries in order, of every type, each once. Returns one result per entry, for
@@ -189,6 +192,7 @@ export class RaftDriver {
       clock: options.clock,
       snapshots: options.snapshots,
       logger: options.logger,
+      warnings: options.warnings,
       send: options.send,
       feed: (input) => this.feed(input),
       install: (meta, from, term) => this.#install(snapshotPoint(meta), () => options.snapshots.read(meta), { from, term }, meta),
@@ -585,7 +589,7 @@ export class RaftDriver {
   }
 
   async #save(): Promise<SnapshotMeta> {
-    const { content, logger, snapshots } = this.#options;
+    const { content, logger, warnings, snapshots } = this.#options;
     if (content === undefined)
       throw new AgentError("not-supported", { message: "Cannot take a snapshot: the state machine does not support snapshots" });
     if (
@@ -607,6 +611,7 @@ export class RaftDriver {
       const savedAt = this.#clock.monotonic();
       this.#metrics.onSnapshotTaken(started, capturedAt, savedAt);
       logger.log("info", "snapshot complete up to", { index: meta.index });
+      warnings?.clear(raftSnapshotFailing);
       this.#snapshotFailedAt = undefined;
       const keptBytesMax = this.#options.smallDisk?.()?.logShareBytes;
       this.feed({ kind: "snapshotTaken", index: meta.index, size: meta.size, keptBytesMax });
@@ -614,6 +619,7 @@ export class RaftDriver {
     } catch (error) {
       if (isRetry) throw error;
       logger.log("error", "failed to take snapshot", { error: messageOf(error) });
+      warnings?.raise(raftSnapshotFailing, `Cannot save a snapshot: ${messageOf(error)}`);
       this.#snapshotFailedAt = uncoveredBytesOf(this.#machine);
       this.#snapshotAgain?.cancel();
       if (this.#running) this.#snapshotAgain = this.#clock.after(snapshotRetry, this.#onSnapshotAgain);
@@ -655,6 +661,7 @@ export class RaftDriver {
     this.#metrics.fsmRestore.observe(took);
     this.#metrics.installSnapshot.observe(took);
     this.#options.logger.log("info", "Installed remote snapshot", { index: point.index });
+    this.#options.warnings?.clear(raftSnapshotFailing);
     const { from, term } = sender;
     this.feed({ kind: "snapshotInstalled", from, term, point, ...(saved ? { size: saved.size } : { isUnsaved: true }) });
     if (saved === undefined) this.#failures.failed(this.writeFailure ?? "Cannot save the leader's snapshot");

@@ -36,6 +36,8 @@ import {
   snapshotPoint,
 } from "./messages.ts";
 import type { RaftMachine } from "./raft.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
 
 /** The maximum number of bytes in one chunk. */
 const chunkBytesMax = 256 * 1024;
@@ -88,6 +90,7 @@ export interface SnapshotTransferOptions {
   readonly clock: Clock;
   readonly snapshots: SnapshotStore;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly send: (message: RaftMessage) => void;
   readonly feed: (input: RaftInput) => void;
   /**
@@ -304,7 +307,7 @@ export class SnapshotTransfer {
   }
 
   async #store(incoming: Incoming, chunk: SnapshotChunk): Promise<void> {
-    const { install, installUnsaved, logger, snapshots } = this.#options;
+    const { install, installUnsaved, logger, warnings, snapshots } = this.#options;
     try {
       if (incoming.isUnsaved) {
         const isInstalled = await installUnsaved(chunk.point, incoming.content(), incoming);
@@ -321,6 +324,7 @@ export class SnapshotTransfer {
       if (this.#incoming !== incoming) return; // given up on purpose
       if (!incoming.installing && error instanceof AgentError && error.code === "storage-failed") this.#options.onUnsaved(error);
       else logger.log("warn", "failed to install snapshot", { from: incoming.from, error: messageOf(error) });
+      warnings?.raise(raftSnapshotFailing, `Cannot install the leader's snapshot: ${messageOf(error)}`);
       this.#reply(incoming, 0, "refused");
     } finally {
       incoming.idle?.cancel();

@@ -40,6 +40,7 @@ import { firstByte, readFirstByte } from "./first-byte.ts";
 import { StreamedBody } from "./streamed-body.ts";
 import type { AcceptedConnection, TlsAcceptor } from "./tls-acceptor.ts";
 import { YamuxSession } from "./yamux.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 
 /**
  * Answers calls of one method. The caller receives the text of an error that the handler throws.
@@ -67,6 +68,7 @@ export interface RpcServerOptions {
   readonly streams: Streams;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics?: Metrics;
   /** Port 0 picks any free port. */
   readonly at: Address;
@@ -137,7 +139,7 @@ class Server implements RpcServer {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
     this.#turns = new SharedTurns(options.clock);
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     // The listener limits the total by the memory and the file descriptors.
     this.#semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(limits.descriptorsMax));
@@ -165,14 +167,15 @@ class Server implements RpcServer {
     const { logger } = this.#options;
     const client = stream.remote.host;
     if (this.#stopped || !this.#semaphore.take(client)) {
-      if (!this.#stopped) this.#refusals.log(tooManyConnections, { conn: from(stream) });
+      if (!this.#stopped) this.#refusals.log(tooManyConnections, { conn: from(stream) }, "connections at the server port");
       stream.abort(new AgentError("rate-limited", { message: "too many connections" }));
       return;
     }
     this.#accepted.add(1);
     this.#connections.set(stream, undefined);
     const leave = this.#unauthenticated.take(client, () => {
-      this.#refusals.log(`rpc: too many connections have not authenticated. ${descriptorsRemedy}`, { conn: from(stream) });
+      const message = `rpc: too many connections have not authenticated. ${descriptorsRemedy}`;
+      this.#refusals.log(message, { conn: from(stream) }, "file descriptors");
       stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" }));
     });
     try {

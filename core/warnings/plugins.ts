@@ -9,3 +9,12 @@ export const pluginFailed: WarningType = {
   // Only a restart ends this state.
   delay: 0,
 };
+
+export const pluginErrors: WarningType = {
+  code: "plugin-errors",
+  severity: "warning",
+  summary: "A plugin keeps throwing errors.",
+  remedy: "Fix the plugin, or the system that it depends on. The agent's log has the place in the code.",
+  delay: 30_000,
+  expiresAfter: 120_000,
+};

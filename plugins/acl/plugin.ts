@@ -33,10 +33,10 @@ export const aclPlugin: InternalPlugin = {
 };
 
 function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalContext<undefined>, server: ServerContext) {
-  const { config, nodeId, tokens } = agent;
+  const { config, nodeId, tokens, warnings } = agent;
   const { clock, crypto } = runtime;
   const { acl, store } = rpc;
-  const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger };
+  const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger, warnings };
   const replication = new AclReplicator(options);
   const routine = new AclLeaderRoutine({ ...options, replication });
   const admin = new AclAdmin({ ...options, replication, routine });

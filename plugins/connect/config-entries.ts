@@ -22,13 +22,19 @@ import {
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
 import { supportsIntentionEntries } from "./supported-kinds.ts";
 import { type TableReplicationSpec, type TableReplicatorOptions, tableReplicator } from "./table-copy.ts";
+import { bootstrapEntryRejected } from "./warnings.ts";
 
 interface ConfigEntryRoutineOptions extends SecondaryReplicatorOptions, TableReplicatorOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;
 }
 
 export function configEntryLeaderRoutine(options: ConfigEntryRoutineOptions): LeaderRoutine {
-  if (isPrimaryDatacenter(options.config)) return { initialize: () => bootstrap(options), reconfigure: () => bootstrap(options) };
+  if (isPrimaryDatacenter(options.config))
+    return {
+      initialize: () => bootstrap(options),
+      reconfigure: () => bootstrap(options),
+      stop: () => options.warnings?.clear(bootstrapEntryRejected),
+    };
   const named = new Set<string>();
   const copied = copiedEntries([...entryKinds.filter((kind) => kind !== intentionsKind), ...unsupportedEntryKinds], (kind) => {
     if (named.size === named.add(kind).size) return;
@@ -44,11 +50,14 @@ export function configEntryLeaderRoutine(options: ConfigEntryRoutineOptions): Le
 }
 
 /** A faulty entry is logged, because it must not keep a leader from work. */
-async function bootstrap({ currentConfig, store, raft, logger }: ConfigEntryRoutineOptions): Promise<void> {
+async function bootstrap({ currentConfig, store, raft, logger, warnings }: ConfigEntryRoutineOptions): Promise<void> {
+  warnings?.clear(bootstrapEntryRejected);
   for (const given of foundationsFirst(currentConfig().bootstrapEntries)) {
     const { Kind: kind, Name: name } = given;
-    const complain = (error: string) =>
+    const complain = (error: string): void => {
       logger.log("error", "Cannot write an entry of config_entries.bootstrap. Fix it, and reload", { kind, name, error });
+      warnings?.raise(bootstrapEntryRejected, `The ${kind} entry "${name}" is rejected: ${error}`, `${kind}/${name}`);
+    };
     let entry: ConfigEntry;
     try {
       entry = normalizeAndValidateEntry(given);

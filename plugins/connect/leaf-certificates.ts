@@ -48,7 +48,7 @@ const glance: Millis = 60_000;
 const spreadPerMember: Millis = 300;
 const spreadMax: Millis = 30_000;
 
-type Agent = Pick<AgentApi, "acl" | "cache" | "cluster" | "config" | "tokens">;
+type Agent = Pick<AgentApi, "acl" | "cache" | "cluster" | "config" | "tokens" | "warnings">;
 
 /** The age counts from the signing. */
 interface FoundLeaf extends CacheMeta {
@@ -122,6 +122,7 @@ export class LeafCertificates {
         clock,
         random,
         logger: logger.child("agent").child("leaves"),
+        warnings: this.#agent.warnings,
         sign: async () => {
           const leaf = await this.#sign(id, token);
           this.#pending.delete(key);

@@ -2,6 +2,8 @@
 import type { Random, Validity } from "../../core/agent/internal.ts";
 import { AgentError, type EpochMillis, type Millis, messageOf, type Runtime, randomBetween } from "../../core/plugin/mod.ts";
 import type { IssuedCert } from "./ca/rpc.ts";
+import type { WarningSink } from "../../core/plugin/mod.ts";
+import { leafRenewalFailing } from "./warnings.ts";
 
 const retryMin: Millis = 5000;
 const retryMax: Millis = 30_000;
@@ -15,6 +17,7 @@ interface HolderOptions extends Pick<Runtime, "clock" | "random" | "logger"> {
   readonly sign: () => Promise<Leaf>;
   /** The longest delay of a renewal after the root has changed. */
   readonly spread: () => Millis;
+  readonly warnings?: WarningSink | undefined;
 }
 
 interface Roots {
@@ -65,16 +68,20 @@ export class LeafRenewer {
   }
 
   async #renew(rootId: string): Promise<Held> {
-    const { clock, random, logger, sign } = this.#options;
+    const { clock, random, logger, warnings, sign } = this.#options;
     try {
       const leaf = await sign();
+      warnings?.clear(leafRenewalFailing, leaf.uri);
       const [signedAt, delay] = [clock.monotonic(), renewalDelay(leaf, random)];
       this.#held = { leaf, rootId, signedAt, renewAt: signedAt + delay, renewAtWall: clock.wall() + delay, isSuperseded: false };
       return this.#held;
     } catch (error) {
       if (error instanceof AgentError && error.code === "permission-denied") this.#held = undefined;
       const held = this.#held;
-      if (held === undefined || clock.wall() >= held.leaf.notAfter) throw error;
+      if (held === undefined) throw error;
+      const expiry = new Date(held.leaf.notAfter).toISOString();
+      warnings?.raise(leafRenewalFailing, `The certificate is valid until ${expiry}: ${messageOf(error)}`, held.leaf.uri);
+      if (clock.wall() >= held.leaf.notAfter) throw error;
       logger.log("warn", "cannot renew a certificate, which is still valid", { uri: held.leaf.uri, error: messageOf(error) });
       held.renewAt = clock.monotonic() + Math.min(held.leaf.notAfter - clock.wall(), randomBetween(random, retryMin, retryMax));
       held.renewAtWall = held.leaf.notAfter;

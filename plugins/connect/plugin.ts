@@ -41,6 +41,7 @@ import { caRoutes } from "./routes/ca.ts";
 import { configEntryRoutes } from "./routes/config.ts";
 import { discoveryChainRoutes } from "./routes/discovery-chain.ts";
 import { intentionRoutes } from "./routes/intentions.ts";
+import { RootExpiryMonitor } from "./ca/root-expiry.ts";
 
 export interface ConnectApi {
   readonly ca: CaApi;
@@ -76,17 +77,18 @@ export function connectRoutes(context: ApiContext, { ca, leafCertificates }: Con
 
 function setUpServer({ agent, runtime, logger, rpc, extend }: InternalContext<unknown>, server: ServerContext): Ca {
   const { catalog, store, datacenters, tls, raft } = server;
-  const { config, tokens } = agent;
+  const { config, tokens, warnings } = agent;
   const { clock, crypto } = runtime;
   const currentConfig = () => agent.config;
-  const signing = { runtime, currentConfig, logger, tls, catalog, store };
+  const signing = { runtime, currentConfig, logger, warnings, tls, catalog, store };
   const provider = new CaProvider(signing);
   const ca = new Ca({ ...signing, provider, datacenters, acl: rpc.acl });
   extend(queryPrerequisites, provider);
 
-  const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
+  const leading = { clock, crypto, config, currentConfig, tokens, logger, warnings, catalog, store, datacenters, provider, raft };
   for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryLeaderRoutine(leading)])
     extend(leaderRoutines, routine);
+  if (config.connect.isEnabled) extend(leaderRoutines, new RootExpiryMonitor(leading));
 
   const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };
   for (const read of [caRoots, discoveryChain])

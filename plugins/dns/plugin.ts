@@ -27,6 +27,9 @@ import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
 import { TcpConnections } from "./tcp.ts";
+import { recursorInvalid } from "./warnings.ts";
+import { settingsOf } from "./settings.ts";
+import type { AgentApi } from "../../core/api/agent.ts";
 
 /**
  * The system chooses a free UDP port for port 0, but the same TCP port may be taken. This is how
@@ -43,9 +46,12 @@ export const dnsPlugin: InternalPlugin = {
     const { name, clock, crypto, datagrams, metrics, streams, tls } = runtime;
     assert(datagrams !== undefined && streams !== undefined, "the runtime has UDP and TCP sockets");
     const listening: (DatagramSocket | StreamListener)[] = [];
+    const { warnings } = agent;
+    context.hooks.onNotify("configReloaded", () => warnOfInvalidRecursors(agent));
     return {
       async start() {
-        const parts = { agent, clock, logger, metrics, random: runtime.random.fork("dns") };
+        warnOfInvalidRecursors(agent);
+        const parts = { agent, clock, logger, warnings, metrics, random: runtime.random.fork("dns") };
         const recursors = new Recursors({ ...parts, datagrams, streams, crypto, random: runtime.random.fork("recursors") });
         const [executor] = context.extensions(queryExecutors);
         const lookup = new Lookup({
@@ -64,6 +70,7 @@ export const dnsPlugin: InternalPlugin = {
         const connections = new TcpConnections({
           clock,
           logger,
+          warnings,
           metrics,
           descriptorsMax: runtime.host?.fileDescriptorsMax(),
           respond: (packet, host) => server.respond(packet, "tcp", host),
@@ -95,6 +102,12 @@ export const dnsPlugin: InternalPlugin = {
     };
   },
 };
+
+function warnOfInvalidRecursors({ config, warnings }: AgentApi): void {
+  const { badRecursors } = settingsOf(config);
+  if (badRecursors.length === 0) warnings.clear(recursorInvalid);
+  else warnings.raise(recursorInvalid, `These entries are invalid: ${badRecursors.join(", ")}`);
+}
 
 async function bind(datagrams: Datagrams, at: Address, server: DnsServer): Promise<DatagramSocket> {
   let socket: DatagramSocket | undefined;

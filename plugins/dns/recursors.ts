@@ -16,6 +16,8 @@ import { type DnsQuery, decodeUpstream, questionText } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { QuerySender } from "./size.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
+import { recursorFailing } from "./warnings.ts";
 
 /**
  * How many requests to recursors may be in progress, of which one client can cause half. Further
@@ -28,6 +30,7 @@ const nobody = "";
 export interface RecursorPorts extends DnsRuntimePorts {
   readonly streams: Pick<Streams, "connect" | "resolve">;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly random: Random;
 }
@@ -111,12 +114,16 @@ export class Recursors {
       this.#ports.metrics.counter("dns.recursions_refused").add(1);
       return undefined;
     }
+    const recursor = formatAddress(to);
     try {
       const timeout = settings.config.dns.recursorTimeout;
       const host = await this.#names.addressOf(to.host, timeout);
-      return await queryServer(this.#ports, { ...request, to: { host, port: to.port }, timeout });
+      const reply = await queryServer(this.#ports, { ...request, to: { host, port: to.port }, timeout });
+      this.#ports.warnings?.clear(recursorFailing, recursor);
+      return reply;
     } catch (error) {
-      this.#ports.logger.log("error", "recurse failed", { error: messageOf(error), recursor: formatAddress(to) });
+      this.#ports.logger.log("error", "recurse failed", { error: messageOf(error), recursor });
+      this.#ports.warnings?.raise(recursorFailing, `The recursor ${recursor} fails: ${messageOf(error)}`, recursor);
       return undefined;
     } finally {
       this.#exchanges.leave(client);

@@ -19,6 +19,7 @@ import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsFor, settingsOf } from "./settings.ts";
 import { answersMax, encodeReplyToFit, type QuerySender, type Transport, truncateRecursorReply } from "./size.ts";
 import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 const flagAuthoritative = 0x0400;
 const flagRecursionAvailable = 0x0080;
@@ -44,6 +45,7 @@ export interface DnsServerOptions {
   readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
@@ -64,7 +66,7 @@ export class DnsServer {
 
   constructor(options: DnsServerOptions) {
     this.#options = options;
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     const labels = { node: options.agent.config.nodeName };
     this.#domainQuery = options.metrics.sample("dns.domain_query", labels);
     this.#ptrQuery = options.metrics.sample("dns.ptr_query", labels);
@@ -209,7 +211,7 @@ export class DnsServer {
   }
 
   #drop({ host }: QuerySender): undefined {
-    this.#refusals.log(droppedMessage, { client: host });
+    this.#refusals.log(droppedMessage, { client: host }, "waiting DNS queries");
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }

@@ -20,6 +20,7 @@ import {
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 /** In milliseconds. A connection is closed if it sends no complete question within this time. */
 const idleMax = 8000;
@@ -32,6 +33,7 @@ const readerBytes = 2 * 65_536;
 export interface TcpConnectionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** The file descriptors of the process, if known. */
   readonly descriptorsMax: number | undefined;
@@ -54,7 +56,7 @@ export class TcpConnections {
     this.#service = service;
     this.#turns = new SharedTurns(service.clock);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(service.descriptorsMax));
-    this.#refusals = new RefusalLog(service.clock, service.logger);
+    this.#refusals = new RefusalLog(service.clock, service.logger, service.warnings);
     this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare);
   }
 
@@ -62,7 +64,7 @@ export class TcpConnections {
     const client = stream.remote.host;
     const refuse = (): void => {
       this.#service.metrics.counter("dns.connections_refused").add(1);
-      this.#refusals.log(`Closing DNS connections, because too many are open. ${descriptorsRemedy}`, { client });
+      this.#refusals.log(`Closing DNS connections, because too many are open. ${descriptorsRemedy}`, { client }, "file descriptors");
       stream.abort(new AgentError("closed", { message: "Too many DNS connections" }));
     };
     const leave = this.#unauthenticated.take(client, refuse);

@@ -35,7 +35,7 @@ export const followPlugin: InternalPlugin<FollowSettings | undefined> = {
         "a replica has no leader to ask for newer rows. Remove dns_config.max_stale and discovery_max_stale",
       );
     const origin = new OriginClient(settings, runtime.httpClient, agent.config.datacenter);
-    const replica = new Replica({ settings, origin, server, runtime, logger });
+    const replica = new Replica({ settings, origin, server, runtime, logger, warnings: agent.warnings });
     extend(httpMiddleware, { path: "/v1/*", handler: guard(replica), appliesInProcess: true });
     extend(restoreBlockers, restoreDeniedMessage);
     // DNS and direct readers of the store do not pass through the middleware.
@@ -51,7 +51,7 @@ export const followPlugin: InternalPlugin<FollowSettings | undefined> = {
 };
 
 /** These describe the agent, so they must work while it has no rows. */
-const aboutAgent = /^\/v1\/(?:status\/|agent\/(?:self|metrics|monitor|leave|reload|members|host|version)$)/;
+const aboutAgent = /^\/v1\/(?:status\/|agent\/(?:self|metrics|monitor|leave|reload|members|host|version|warnings)$)/;
 
 function guard(replica: Replica): HttpMiddleware["handler"] {
   const unavailable = (message: string) => new Response(message, { status: 503, headers: { "Retry-After": "1" } });

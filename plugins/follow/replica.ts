@@ -24,10 +24,12 @@ import {
   text,
   toHex,
   utf8,
+  type WarningSink,
 } from "../../core/plugin/mod.ts";
 import { type ChangeBatch, type Cursor, configuredStreams, type OriginClient } from "./origin.ts";
 import { affectsOtherRows, changesToTxnOperations, diffOperations, orderOperations, type ReplicationStream } from "./rows.ts";
 import { type FollowSettings, followConfigError } from "./settings.ts";
+import { followFailing } from "./warnings.ts";
 
 const fileName = "follow";
 const retryFirst: Millis = 100;
@@ -62,6 +64,7 @@ interface ReplicaOptions {
   readonly server: ServerContext;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly warnings: WarningSink;
 }
 
 export class Replica {
@@ -206,12 +209,13 @@ export class Replica {
 
   /** Repeats `step` until it is done or the agent stops, with a pause after each failure. */
   async #retrying(at: number, step: () => Promise<"again" | "done">): Promise<void> {
-    const { runtime, logger } = this.#options;
+    const { runtime, logger, warnings } = this.#options;
     const backoff = new Backoff({ min: retryFirst, max: retryMax });
     while (!this.#cancel.aborted) {
       try {
         const outcome = await step();
         if (this.#failures.delete(at)) logger.log("info", "Following the origin again");
+        if (this.#failures.size === 0) warnings.clear(followFailing);
         if (outcome === "done") return;
         backoff.reset();
       } catch (error) {
@@ -219,6 +223,7 @@ export class Replica {
         const reason = messageOf(error);
         if (!this.#failures.has(at)) logger.log("error", "Cannot follow the origin", { error: reason });
         this.#failures.set(at, reason);
+        warnings.raise(followFailing, reason);
         this.#starting.delete(at);
         const delay = backoff.next();
         await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), this.#cancel);

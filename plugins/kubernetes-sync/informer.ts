@@ -79,6 +79,8 @@ interface Copy<Item> {
 interface Watch {
   readonly cancel: CancelSource;
   isCurrent: boolean;
+  /** Why it is not current, unless it has only just begun. */
+  failure?: string | undefined;
 }
 
 export class Informer<Item extends Cached> {
@@ -98,6 +100,11 @@ export class Informer<Item extends Cached> {
     return [...this.#watches.values()].every(({ isCurrent }) => isCurrent);
   }
 
+  /** Why one of the watches is not current. */
+  get failure(): string | undefined {
+    return [...this.#watches.values()].find(({ isCurrent, failure }) => !isCurrent && failure !== undefined)?.failure;
+  }
+
   /** Undefined while the copy may be incomplete or old. An unwatched namespace is empty. */
   itemsOf(serviceKey: string): readonly Item[] | undefined {
     const namespace = namespaceOf(serviceKey);
@@ -114,11 +121,11 @@ export class Informer<Item extends Cached> {
   }
 
   /** Replaces the watch of the namespace, if it has one. */
-  async #run(namespace: string | undefined, firstDelay: Millis): Promise<void> {
+  async #run(namespace: string | undefined, firstDelay: Millis, failure?: string): Promise<void> {
     const { runtime, logger, openClient, kubeconfig, apiVersion, resource, quota, onListed } = this.#options;
     const cancel = new CancelSource();
     const detach = abortWith(this.#options.cancel, cancel);
-    const watch = { cancel, isCurrent: false };
+    const watch: Watch = { cancel, isCurrent: false, failure };
     this.#watches.get(namespace)?.cancel.abort();
     this.#watches.set(namespace, watch);
     const visit = (object: Json, isDeleted = false) => this.#store(watch, object as unknown as KubernetesObject, isDeleted);
@@ -153,6 +160,7 @@ export class Informer<Item extends Cached> {
         if (cancel.aborted) break;
         logger.log("warn", "Cannot watch Kubernetes. The catalog keeps its instances", { ...fields, error: messageOf(error) });
         watch.isCurrent = false;
+        watch.failure = `Cannot watch ${resource}: ${messageOf(error)}`;
         const delay = backoff.next();
         await pause(runtime.clock, randomBetween(runtime.random, delay / 2, delay), cancel);
       }
@@ -191,14 +199,12 @@ export class Informer<Item extends Cached> {
 
   #halt(namespace: string, reason: string): void {
     const { logger, resource } = this.#options;
-    logger.log("warn", "Cannot sync a Kubernetes namespace. The catalog keeps its instances", {
-      resource,
-      namespace,
-      error: `${reason}. Delete some, or leave it out of watch_namespaces`,
-    });
+    const error = `${reason}. Delete some, or leave it out of watch_namespaces`;
+    logger.log("warn", "Cannot sync a Kubernetes namespace. The catalog keeps its instances", { resource, namespace, error });
+    const failure = `Cannot sync the ${resource} of the namespace ${namespace}: ${error}`;
     this.#drop(namespace);
-    if (this.#watches.has(namespace) || this.#watches.size <= addedWatchesMax) void this.#run(namespace, retryMax);
-    else this.#watches.set(namespace, { cancel: new CancelSource(), isCurrent: false });
+    if (this.#watches.has(namespace) || this.#watches.size <= addedWatchesMax) void this.#run(namespace, retryMax, failure);
+    else this.#watches.set(namespace, { cancel: new CancelSource(), isCurrent: false, failure });
   }
 
   #drop(namespace: string): void {

@@ -13,6 +13,7 @@
 import { leaderRoutines } from "../../core/agent/extension.ts";
 import { CancelSource, type InternalPlugin, kubernetesClients, messageOf } from "../../core/plugin/mod.ts";
 import { parseSettings, type Settings, throwInvalidSetting } from "./settings.ts";
+import { syncFailing } from "./warnings.ts";
 
 export const kubernetesSyncPlugin: InternalPlugin<Settings | undefined> = {
   kind: "internal",
@@ -25,19 +26,26 @@ export const kubernetesSyncPlugin: InternalPlugin<Settings | undefined> = {
     const findClient = () =>
       extensions(kubernetesClients)[0] ??
       throwInvalidSetting("", 'needs the plugin "auto-join", which only an agent with sockets has');
+    const { warnings } = agent;
     const lead = async (cancel: CancelSource): Promise<void> => {
       const { Sync } = await import("./sync.ts");
       const { datacenter } = agent.config;
-      await new Sync({ settings, server, runtime, logger, cancel, datacenter, openClient: findClient() }).run();
+      await new Sync({ settings, server, runtime, logger, warnings, cancel, datacenter, openClient: findClient() }).run();
     };
     let leadership: CancelSource | undefined;
     extend(leaderRoutines, {
       start() {
         leadership?.abort();
         leadership = new CancelSource();
-        lead(leadership).catch((error) => logger.log("error", "Cannot start the sync", { error: messageOf(error) }));
+        lead(leadership).catch((error) => {
+          logger.log("error", "Cannot start the sync", { error: messageOf(error) });
+          warnings.raise(syncFailing, messageOf(error));
+        });
       },
-      stop: () => leadership?.abort(),
+      stop() {
+        leadership?.abort();
+        warnings.clear(syncFailing);
+      },
     });
     return { start: async () => void findClient(), stop: async () => leadership?.abort() };
   },

@@ -16,6 +16,8 @@ import { namespaceOf, ServiceQueue } from "./queue.ts";
 import type { Diff, Instance, Writes } from "./rows.ts";
 import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Settings } from "./settings.ts";
+import { serviceNotSynced, syncFailing } from "./warnings.ts";
+import type { WarningSink } from "../../core/plugin/mod.ts";
 
 /** All Services are compared this often, because others change the catalog, too. */
 const resyncInterval: Millis = 10_000;
@@ -32,6 +34,7 @@ interface SyncOptions extends InformerContext {
   readonly settings: Settings;
   readonly server: ServerContext;
   readonly datacenter: string;
+  readonly warnings: WarningSink;
 }
 
 interface Plan extends Diff {
@@ -61,7 +64,7 @@ export class Sync {
   /** By key: the names under which a Service may have rows. */
   readonly #names = new Map<string, Set<string>>();
   readonly #notices = new Map<string, Notice>();
-  #hasFailed = false;
+  #failure: string | undefined;
   #resyncAt: Millis = 0;
   #wake = (): void => {};
 
@@ -87,16 +90,35 @@ export class Sync {
   }
 
   async #emitGauges(): Promise<void> {
-    const { runtime, cancel } = this.#options;
+    const { runtime, warnings, cancel } = this.#options;
     const healthy = runtime.metrics.gauge("kubernetes_sync.healthy");
     const failing = runtime.metrics.gauge("kubernetes_sync.failing_services");
     while (!cancel.aborted) {
-      healthy.set(Number(!this.#hasFailed && this.#services.isAllCurrent && this.#slices.isAllCurrent));
+      healthy.set(Number(this.#failure === undefined && this.#services.isAllCurrent && this.#slices.isAllCurrent));
       failing.set([...this.#notices.values()].filter(({ isFailure }) => isFailure).length);
+      this.#updateWarnings();
       await pause(runtime.clock, gaugeInterval, cancel);
     }
     // The last values of a former leader would keep an alert firing.
     for (const gauge of [healthy, failing]) gauge.remove?.();
+    warnings.clear(syncFailing);
+    warnings.clear(serviceNotSynced);
+  }
+
+  #updateWarnings(): void {
+    const { warnings } = this.#options;
+    const failure = this.#failure ?? this.#services.failure ?? this.#slices.failure;
+    if (failure === undefined) warnings.clear(syncFailing);
+    else warnings.raise(syncFailing, failure);
+
+    const [first, ...others] = [...this.#notices].filter(([, { isFailure }]) => isFailure);
+    if (first === undefined) {
+      warnings.clear(serviceNotSynced);
+      return;
+    }
+    const [key, { reason }] = first;
+    const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
+    warnings.raise(serviceNotSynced, `Cannot sync ${key}${more}: ${reason}`);
   }
 
   async #reconcile(): Promise<void> {
@@ -110,7 +132,7 @@ export class Sync {
         }
         await this.#claimNode();
         const plan = await inTurns(runtime.clock, this.#nextPlan());
-        this.#hasFailed = false;
+        this.#failure = undefined;
         if (plan !== undefined) {
           // New instances come first, so that a deploy never leaves the service empty.
           const errors = [await this.#write(plan.updates), await this.#write(plan.statuses), await this.#write(plan.removals)];
@@ -125,7 +147,7 @@ export class Sync {
       } catch (error) {
         if (cancel.aborted) return;
         logger.log("error", "Cannot sync Kubernetes Services", { error: messageOf(error) });
-        this.#hasFailed = true;
+        this.#failure = messageOf(error);
         this.#queue.clear(); // the next resync fills it again
         await pause(runtime.clock, resyncInterval, cancel);
       }

@@ -56,13 +56,14 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
   const address = `${agent.config.advertiseAddr}:${agent.config.ports.server}`;
   const last = new LastSnapshotTracker({ server, address, clock: runtime.clock, logger });
   for (const method of last.methods()) extend(rpcMethods, method);
+  const { warnings } = agent;
   const { datacenter } = agent.config;
   // The schedule verifies snapshots with a catalog's tables, which a client agent should not load.
   const schedule =
     settings &&
     import("./schedule.ts").then(
       ({ Schedule }) =>
-        new Schedule({ settings, server, runtime, logger, datacenter, last, open: () => openTarget(context, settings) }),
+        new Schedule({ settings, server, runtime, logger, warnings, datacenter, last, open: () => openTarget(context, settings) }),
     );
   // `start` reports a failure, but is called only after the server has started.
   schedule?.catch(() => {});

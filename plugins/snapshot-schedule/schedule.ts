@@ -16,7 +16,9 @@ import {
   CancelSource,
   cancelledError,
   type EpochMillis,
+  formatDuration,
   hasErrorCode,
+  isSnapshotOverdue,
   type Logger,
   type Millis,
   messageOf,
@@ -24,10 +26,12 @@ import {
   pause,
   type Runtime,
   toHex,
+  type WarningSink,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { clockSkewMax, type LastSnapshotTracker } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
+import { scheduledSnapshotsFailing } from "./warnings.ts";
 
 /** Also the delay after a failure. Timers do not follow a wall clock that is set. */
 const pauseMax: Millis = 60_000;
@@ -44,6 +48,7 @@ interface Options {
   readonly server: ServerContext;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly warnings: WarningSink;
   readonly last: LastSnapshotTracker;
   readonly open: () => Promise<SnapshotTarget>;
 }
@@ -80,7 +85,9 @@ export class Schedule {
 
   follow(): void {
     this.#endTerm?.();
+    this.#endTerm = undefined;
     this.#error = "";
+    this.#options.warnings.clear(scheduledSnapshotsFailing);
   }
 
   /** The answer of `GET /v1/operator/snapshot-schedule`. */
@@ -107,8 +114,23 @@ export class Schedule {
       if (success !== undefined) metrics.gauge("snapshot_schedule.age_seconds").set(this.#secondsSince(success.at));
       metrics.gauge("snapshot_schedule.interval_seconds").set(settings.interval / 1000);
       metrics.gauge("snapshot_schedule.failing").set(this.#error === "" ? 0 : 1);
+      this.#updateWarning(success && this.#secondsSince(success.at));
       await pause(clock, gaugeInterval, this.#running);
     }
+  }
+
+  /** Only the leader warns, because only it knows why there is no snapshot. */
+  #updateWarning(ageSeconds: number | undefined): void {
+    const { settings, warnings } = this.#options;
+    const isLeading = this.#endTerm !== undefined;
+    const isOverdue = ageSeconds !== undefined && isSnapshotOverdue({ ageSeconds, intervalSeconds: settings.interval / 1000 });
+    if (!isLeading || (this.#error === "" && !isOverdue)) {
+      warnings.clear(scheduledSnapshotsFailing);
+      return;
+    }
+    const last = ageSeconds === undefined ? "None has succeeded" : `The last good one is ${formatDuration(ageSeconds * 1000)} old`;
+    const current = this.#error === "" ? "The next one is overdue" : `The last attempt failed: ${this.#error}`;
+    warnings.raise(scheduledSnapshotsFailing, `${last}. ${current}`);
   }
 
   async #run(term: Cancel): Promise<void> {

@@ -10,10 +10,10 @@
 import {
   type AgentConfig,
   type InternalPlugin,
-  type Logger,
   type MetricListener,
   metricSinks,
   type Runtime,
+  type WarningSink,
 } from "../../core/plugin/mod.ts";
 import { StatsdSink } from "./statsd.ts";
 import { StatsiteSink } from "./statsite.ts";
@@ -22,7 +22,7 @@ export const telemetryPlugin: InternalPlugin = {
   kind: "internal",
   name: "telemetry",
   setup({ runtime, agent, extend }) {
-    const sinks = createSinks(runtime, agent.config.telemetry, runtime.logger.child("agent"));
+    const sinks = createSinks(runtime, agent.config.telemetry, agent.warnings);
     for (const sink of sinks) extend(metricSinks, sink.tap);
     return {
       start: async () => void (await Promise.all(sinks.map((sink) => sink.start()))),
@@ -39,13 +39,14 @@ interface Sink {
 }
 
 /** One sink for each configured address, if the runtime can reach them. */
-function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"], logger: Logger): readonly Sink[] {
+function createSinks(runtime: Runtime, telemetry: AgentConfig["telemetry"], warnings: WarningSink): readonly Sink[] {
+  const logger = runtime.logger.child("agent");
   const { clock, datagrams, streams, host } = runtime;
   const { statsdAddress, statsiteAddress, dogstatsdAddress, dogstatsdTags: tags } = telemetry;
-  const udp = datagrams && { clock, datagrams, logger, ...(streams?.resolve && { resolve: streams.resolve }) };
+  const udp = datagrams && { clock, datagrams, logger, warnings, ...(streams?.resolve && { resolve: streams.resolve }) };
   return [
     udp && statsdAddress && new StatsdSink({ ...udp, to: statsdAddress }),
     udp && dogstatsdAddress && new StatsdSink({ ...udp, to: dogstatsdAddress, tags, hostname: host?.hostname() ?? "" }),
-    streams && statsiteAddress && new StatsiteSink({ clock, streams, logger, to: statsiteAddress }),
+    streams && statsiteAddress && new StatsiteSink({ clock, streams, logger, warnings, to: statsiteAddress }),
   ].filter((sink) => sink !== undefined);
 }

@@ -4,6 +4,7 @@ import {
   type Clock,
   type DatagramSocket,
   type Datagrams,
+  formatAddress,
   type Logger,
   type MetricListener,
   type Millis,
@@ -12,6 +13,8 @@ import {
   type Timer,
 } from "../../core/plugin/mod.ts";
 import { dogStatsdLine, LineBatch, statsdLine } from "./lines.ts";
+import type { WarningSink } from "../../core/plugin/mod.ts";
+import { metricsSinkFailing } from "./warnings.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;
@@ -20,6 +23,7 @@ export interface StatsdOptions {
   readonly clock: Clock;
   readonly datagrams: Datagrams;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   /** The host may be a name, if there is `resolve`. */
   readonly to: Address;
   readonly resolve?: (name: string) => Promise<readonly string[]>;
@@ -65,6 +69,8 @@ export class StatsdSink {
       if (host !== undefined && !this.#stopped) await this.#sendTo(host);
     } catch (error) {
       this.#options.logger.log("warn", "cannot find the statsd server", { error: messageOf(error) });
+      // Metrics still go to the last address that was found.
+      if (this.#socket === undefined) this.#warn(error);
     }
     if (!this.#stopped) this.#lookup = this.#options.clock.after(lookupInterval, () => void this.#follow(name, resolve));
   }
@@ -79,10 +85,17 @@ export class StatsdSink {
       const socket = await datagrams.bind({ host: any, port: 0 }, () => {});
       if (this.#stopped) await socket.close();
       else this.#socket = socket;
+      this.#options.warnings?.clear(metricsSinkFailing, formatAddress(to));
       await before?.close();
     } catch (error) {
       logger.log("error", "cannot send metrics to statsd", { error: messageOf(error) });
+      if (this.#socket === undefined) this.#warn(error);
     }
+  }
+
+  #warn(error: unknown): void {
+    const address = formatAddress(this.#options.to);
+    this.#options.warnings?.raise(metricsSinkFailing, `Cannot send to statsd at ${address}: ${messageOf(error)}`, address);
   }
 
   async stop(): Promise<void> {

@@ -5,6 +5,7 @@ import {
   type Bytes,
   CancelSource,
   type Clock,
+  formatAddress,
   type Logger,
   type MetricListener,
   type Millis,
@@ -14,6 +15,8 @@ import {
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { LineBatch, statsdLine } from "./lines.ts";
+import type { WarningSink } from "../../core/plugin/mod.ts";
+import { metricsSinkFailing } from "./warnings.ts";
 
 const connectTimeout: Millis = 10_000;
 const reconnectInterval: Millis = 5000;
@@ -24,6 +27,7 @@ interface StatsiteOptions {
   readonly clock: Clock;
   readonly streams: Pick<Streams, "connect">;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   /** The host may be a name. */
   readonly to: Address;
 }
@@ -57,7 +61,8 @@ export class StatsiteSink {
   };
 
   async #stayConnected(): Promise<void> {
-    const { clock, streams, logger, to } = this.#options;
+    const { clock, streams, logger, warnings, to } = this.#options;
+    const address = formatAddress(to);
     const cancel = this.#stopping;
     let hasWarned = false;
     while (!cancel.aborted) {
@@ -65,11 +70,13 @@ export class StatsiteSink {
         const stream = await streams.connect(to, { timeout: connectTimeout, cancel });
         this.#stream = stream;
         hasWarned = false;
+        warnings?.clear(metricsSinkFailing, address);
         // Statsite sends nothing, so the read ends only with the connection.
         if (!cancel.aborted) await stream.read();
       } catch (error) {
         if (!hasWarned && !cancel.aborted) logger.log("warn", "cannot send metrics to statsite", { error: messageOf(error) });
         hasWarned = true;
+        warnings?.raise(metricsSinkFailing, `Cannot send to statsite at ${address}: ${messageOf(error)}`, address);
       }
       this.#disconnect();
       await pause(clock, reconnectInterval, cancel);

@@ -30,12 +30,13 @@ export const scriptHandlerTimeout: Millis = 24 * 3_600_000;
 /** The same limit as in Go's HTTP client. */
 const redirectsMax = 10;
 
+/** Resolves with the reason if the handler has failed. It has no URL, as one may be a secret. */
 export async function runHandler(
   handler: WatchHandler,
   news: WatchUpdate,
   ports: HandlerDependencies,
   cancel: Cancel,
-): Promise<void> {
+): Promise<string | undefined> {
   switch (handler.kind) {
     case "program":
       return runProgram(handler.argv, handler.argv, news, ports, cancel);
@@ -54,10 +55,11 @@ async function runProgram(
   { index, shown: state }: WatchUpdate,
   { processes, logger }: HandlerDependencies,
   cancel: Cancel,
-): Promise<void> {
+): Promise<string | undefined> {
   if (processes === undefined) {
-    logger.log("error", "Failed to run watch handler", { watch_handler: shown, error: "this runtime cannot run programs" });
-    return;
+    const error = "this runtime cannot run programs";
+    logger.log("error", "Failed to run watch handler", { watch_handler: shown, error });
+    return error;
   }
   const command = {
     argv,
@@ -68,11 +70,12 @@ async function runProgram(
     mayLeavePrograms: true,
   };
   const result = await processes.run(command, cancel);
-  if (cancel.aborted) return;
+  if (cancel.aborted) return undefined;
   const error = errorOf(result);
   if (error !== undefined) logger.log("error", "Failed to run watch handler", { watch_handler: shown, error });
   const output = result.kind === "failed" ? "" : captured(result.output, result.outputBytesTotal);
   logger.log("debug", "watch handler output", { watch_handler: shown, output });
+  return error;
 }
 
 function errorOf(result: ProcessResult): string | undefined {
@@ -95,13 +98,17 @@ async function sendNews(
   { index, shown }: WatchUpdate,
   { httpClient, logger }: HandlerDependencies,
   cancel: Cancel,
-): Promise<void> {
+): Promise<string | undefined> {
   const { path, method } = request;
   if (!/^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/.test(method)) {
-    logger.log("error", "Failed to setup http watch", { error: `net/http: invalid method ${JSON.stringify(method)}` });
-    return;
+    const error = `net/http: invalid method ${JSON.stringify(method)}`;
+    logger.log("error", "Failed to setup http watch", { error });
+    return error;
   }
-  const failed = (error: string): void => logger.log("error", "Failed to invoke http watch handler", { watch: path, error });
+  const failed = (error: string): string => {
+    logger.log("error", "Failed to invoke http watch handler", { watch: path, error });
+    return withoutUrls(error.replaceAll(path, "URL"));
+  };
   if (httpClient === undefined) return failed("this runtime has no HTTP client");
   if (request.timeout <= 0) return failed(`${capitalized(method)} "${path}": context deadline exceeded`);
   try {
@@ -121,13 +128,19 @@ async function sendNews(
     const output = captured(response.body.subarray(-outputBytesMax), response.body.length);
     if (response.status >= 200 && response.status <= 299) {
       logger.log("debug", "http watch handler output", { watch: path, output });
-    } else {
-      const status = `${response.status} ${response.statusText}`;
-      logger.log("error", "http watch handler failed with output", { watch: path, status, output });
+      return undefined;
     }
+    const status = `${response.status} ${response.statusText}`;
+    logger.log("error", "http watch handler failed with output", { watch: path, status, output });
+    return `its URL responded with the status ${response.status}`;
   } catch (error) {
-    if (!cancel.aborted) failed(messageOf(error));
+    return cancel.aborted ? undefined : failed(messageOf(error));
   }
+}
+
+/** An error may name the target of a redirect, too. */
+function withoutUrls(message: string): string {
+  return message.replace(/\w+:\/\/[^\s"]+/g, "URL");
 }
 
 /**

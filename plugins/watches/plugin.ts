@@ -78,12 +78,14 @@ class ConfiguredWatches implements Lifecycle {
 
   #begin(found: readonly WatchDefinition[]): void {
     this.#end();
-    const { runtime } = this.#context;
+    const { runtime, agent } = this.#context;
     const api = this.#context.extensions(inProcessHttpApiPoint)[0] as InProcessHttpApi;
     this.#running = found.map(
-      (definition) =>
+      (definition, position) =>
         new RunningWatch({
           definition,
+          name: `watches[${position}]`,
+          warnings: agent.warnings,
           api,
           clock: runtime.clock,
           logger: this.#logger.child("watch").child("watch"),

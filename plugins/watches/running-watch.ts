@@ -10,6 +10,8 @@ import type { InProcessHttpApi } from "../http/internal.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { type HandlerDependencies, runHandler } from "./handlers.ts";
 import { type WatchResponse, watchUpdates } from "./watch.ts";
+import { watchFailing, watchHandlerFailed } from "./warnings.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 export interface RunningWatchOptions {
   readonly definition: WatchDefinition;
@@ -18,6 +20,9 @@ export interface RunningWatchOptions {
   readonly handlers: HandlerDependencies;
   /** For failures of the watch itself, not of its handler. */
   readonly logger: Logger;
+  readonly warnings: WarningSink;
+  /** Its place in the configuration, such as "watches[0]". */
+  readonly name: string;
 }
 
 const here = { host: "127.0.0.1", port: 0 } as const;
@@ -35,7 +40,11 @@ export class RunningWatch {
 
   /** Stops querying. A handler that is still running may finish. */
   stop(): void {
+    if (this.#cancelRequests.aborted) return;
+    const { warnings, name } = this.#options;
     this.#cancelRequests.abort();
+    warnings.clear(watchFailing, name);
+    warnings.clear(watchHandlerFailed, name);
   }
 
   /** Resolves when the watch has stopped and its handler has finished. */
@@ -50,16 +59,26 @@ export class RunningWatch {
   }
 
   async #run(): Promise<void> {
-    const { definition, clock, handlers, logger } = this.#options;
+    const { definition, clock, handlers, logger, warnings, name } = this.#options;
+    const described = `The ${definition.type} watch ${name}`;
     const news = watchUpdates({
       watch: definition.watch,
       send: (query) => this.#send(query),
       clock,
       cancel: this.#cancelRequests,
-      onFailure: (error, retry) =>
-        logger.log("error", "Watch errored", { type: definition.type, error: messageOf(error), retry: formatDuration(retry) }),
+      onFailure: (error, retry) => {
+        logger.log("error", "Watch errored", { type: definition.type, error: messageOf(error), retry: formatDuration(retry) });
+        warnings.raise(watchFailing, `${described} fails: ${messageOf(error)}`, name);
+      },
+      onResponse: () => warnings.clear(watchFailing, name),
     });
-    for await (const each of news) await runHandler(definition.handler, each, handlers, this.#calling);
+    for await (const each of news) {
+      const failure = await runHandler(definition.handler, each, handlers, this.#calling);
+      // After a reload, another watch has this name.
+      if (this.#cancelRequests.aborted) continue;
+      if (failure === undefined) warnings.clear(watchHandlerFailed, name);
+      else warnings.raise(watchHandlerFailed, `${described} has a handler that failed: ${failure}`, name);
+    }
   }
 
   async #send(query: QueryParameters): Promise<WatchResponse> {

@@ -46,6 +46,8 @@ export interface WatchUpdatesOptions {
   readonly clock: Pick<Clock, "after">;
   readonly cancel: Cancel;
   readonly onFailure: (error: unknown, retry: Millis) => void;
+  /** Called for each successful response, also if it has nothing new. */
+  readonly onResponse?: () => void;
   /** The longest delay after a failure. Default: 3 min. */
   readonly retryMax?: Millis;
 }
@@ -87,6 +89,7 @@ export async function* watchUpdates(options: WatchUpdatesOptions): AsyncGenerato
     }
     if (cancel.aborted) return;
     failures = 0;
+    options.onResponse?.();
     const seenHash = hash;
     if (watch.blocksByHash === true && isObject(update.shown)) hash = String(update.shown["ContentHash"] ?? "");
     if (update.index === index && hash === seenHash) await pause(clock, unchangedPause, cancel);

@@ -23,7 +23,8 @@ const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
     ["core/ports/clock.ts", "core/ports/memory.ts", "core/ports/telemetry.ts"],
-    ["core/limits", "core/warnings"],
+    ["core/warnings"],
+    ["core/limits"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
     ["core/time", "core/limits/metered-handshake.ts", "core/schema"],
     ["core/limits/response-budget.ts", "core/dns", "core/hcl", "core/connect"],

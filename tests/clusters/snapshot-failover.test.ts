@@ -149,6 +149,17 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
     assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
   });
 
+  it("scheduled-snapshots-failing is listed while the target refuses snapshots", async () => {
+    const targets = new Targets("shared");
+    targets.onWrite = () => assert.fail("no space left");
+    const snapshot_schedule = { ...century, interval: "1s" };
+    await using agent = await createAgent({ plugins: [targets.plugin], config: { snapshot_schedule } });
+    const readWarnings = async () => (await agent.fetch("/v1/agent/warnings")).text();
+    await waitFor(readWarnings, (body) => /scheduled-snapshots-failing.*None has succeeded.*no space left/s.test(body));
+    targets.onWrite = (content) => content;
+    await waitFor(readWarnings, (body) => !body.includes("scheduled-snapshots-failing"));
+  });
+
   it("snapshot_schedule in a new, empty cluster does not prune the backups of a lost cluster", async () => {
     const targets = new Targets("shared");
     const options = { plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } };

@@ -47,6 +47,15 @@ const stateOf = (...rows: [Kind: string, After: object][]) =>
 const oneKey = stateOf(["key", { Key: "a", Flags: 0, Value: null }]);
 
 describe("a `follow` replica", () => {
+  it("a `follow` replica without any rows lists follow-failing until its origin answers", async (test) => {
+    const { reply, address } = await fakeOrigin(test, "not JSON");
+    await using replica = await follower({ address, kv_prefixes: [""] });
+    const readWarnings = () => read(replica, "/v1/agent/warnings");
+    await waitFor(readWarnings, (body) => body.includes("follow-failing"));
+    reply.body = oneKey;
+    await waitFor(readWarnings, (body) => !body.includes("follow-failing"));
+  });
+
   it("a `follow` replica mirrors the selected keys, services and checks, and rejects writes", async () => {
     await using origin = await createAgent();
     const register = (Service: object, Status = "passing") =>

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
 import { root, temporaryFolder } from "../support/system.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 async function withAgent(hcl: string, act: (agent: RunningAgent) => Promise<void>, mebibytes = 16_384): Promise<void> {
   const agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`], env: { CONSUL_MEMORY_MIB: String(mebibytes) } });
@@ -61,6 +62,17 @@ describe("configured limits", () => {
       const sockets = Array.from({ length: 6 }, () => connect(agent.ports.http, agent.address).on("error", () => {}));
       await agent.said(/their client has too many\. Raise limits\.http_max_conns_per_client/);
       for (const socket of sockets) socket.destroy();
+    }));
+
+  it("connections that keep exceeding http_max_conns_per_client list limit-reached with that setting", () =>
+    withAgent("limits { http_max_conns_per_client = 5 }", async (agent) => {
+      const exceed = async (): Promise<string> => {
+        const sockets = Array.from({ length: 6 }, () => connect(agent.ports.http, agent.address).on("error", () => {}));
+        await Promise.any(sockets.map((socket) => once(socket.resume(), "close")));
+        for (const socket of sockets) socket.destroy();
+        return agent.output;
+      };
+      await waitFor(exceed, (log) => /code=limit-reached subject=limits\.http_max_conns_per_client/.test(log));
     }));
 
   it("http_config.max_header_bytes raises the limit of a request's headers", () =>

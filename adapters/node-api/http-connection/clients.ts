@@ -51,7 +51,7 @@ export class PerIpLimiter {
     const { host } = address;
     const count = this.#counts.get(host) ?? 0;
     if (host !== "" && count >= connectionsMax) {
-      this.#refusals.log(tooManyConnections, { client: host, limit: connectionsMax });
+      this.#refusals.log(tooManyConnections, { client: host, limit: connectionsMax }, "limits.http_max_conns_per_client");
       return undefined;
     }
 

@@ -69,7 +69,7 @@ export class Client implements Role {
           return secured.connect(to, how);
         },
       },
-      responses: createResponseBudget("responses", runtime, logger),
+      responses: createResponseBudget("responses", runtime, logger, options.warnings),
       clock,
       random: random.fork("client"),
       logger,

@@ -29,6 +29,8 @@ import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { serverOfOtherCluster } from "../../warnings/servers.ts";
 
 /** The settings that have an effect. */
 type CareSettings = Omit<AutopilotSettings, "redundancyZoneTag" | "disableUpgradeMigration" | "upgradeVersionTag">;
@@ -172,6 +174,7 @@ const cleanupInterval: Millis = 10_000;
 export interface AutopilotOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter" | "raftMultiplier" | "devMode">;
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
@@ -228,6 +231,7 @@ export class Autopilot {
 
   stop(): void {
     this.#leading = false;
+    this.#options.warnings?.clear(serverOfOtherCluster);
     this.#timer?.cancel();
   }
 
@@ -385,7 +389,7 @@ export class Autopilot {
   }
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {
-    const { clock, raft, logger } = this.#options;
+    const { clock, raft, logger, warnings } = this.#options;
     const pending = this.#pendingRequests.get(id) ?? this.#fetchClusterOf(id);
     this.#pendingRequests.set(id, pending);
     const theirs = await new Promise<Awaited<typeof pending> | "late">((resolve) => {
@@ -403,6 +407,7 @@ export class Autopilot {
     if (!this.#reported.has(id))
       logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${remedy}`, { id, address });
     this.#reported.add(id);
+    if (this.#leading) warnings?.raise(serverOfOtherCluster, `The server at ${address} has the node ID ${id}`, address);
     return false;
   }
 

@@ -37,6 +37,8 @@ import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { SessionExpiry } from "./sessions.ts";
 import { TombstoneGc } from "./tombstones.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { leadershipFailing } from "../../warnings/servers.ts";
 
 /** The delay after a failed attempt to establish leadership. */
 const establishAgain: Millis = 5000;
@@ -49,6 +51,7 @@ const restoreIdleMax: Millis = 60_000;
 export interface LeaderOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
   readonly config: ReconciliationOptions["config"] & { readonly snapshotCopy?: boolean };
@@ -107,10 +110,12 @@ export class Leader {
     for (;;) {
       try {
         await this.#attempt(stage, onLeading);
+        if (stage === this.#stage) this.#options.warnings?.clear(leadershipFailing);
         return;
       } catch (error) {
         if (stage !== this.#stage) return;
         this.#options.logger.log("error", "failed to establish leadership", { error: messageOf(error) });
+        this.#options.warnings?.raise(leadershipFailing, messageOf(error));
       }
       await this.#pause();
       if (stage !== this.#stage) return;
@@ -217,6 +222,7 @@ export class Leader {
     const { sessions, autopilot, health } = this.#options;
     this.#stage++;
     this.#leading = false;
+    this.#options.warnings?.clear(leadershipFailing);
     this.#goOn?.();
     this.#goOn = undefined;
     this.#restoreTimer?.cancel();

@@ -36,6 +36,8 @@ import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember, startTag } from "../members/tags.ts";
 import { isSameHost, type NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { memberNotReconciled } from "../../warnings/servers.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */
@@ -55,6 +57,7 @@ const unconfirmedServer = "no connection confirms that it is a server";
 export interface ReconciliationOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly config: Pick<AgentConfig, "datacenter" | "nodeName"> & { readonly acl: Pick<AgentConfig["acl"], "isEnabled"> };
   readonly catalog: Catalog;
@@ -95,6 +98,8 @@ export class Reconciliation {
   /** When this server started, on the monotonic clock. */
   readonly #createdAt: Millis;
   readonly #postponed = new Map<string, { readonly rejectReason: string; readonly timer: Timer }>();
+  /** Why the catalog has refused to register a member that is being worked on. */
+  readonly #refusals = new Map<string, string>();
   #firstLedAt: Millis = Number.POSITIVE_INFINITY;
   #leading = false;
   #timer: Timer | undefined;
@@ -125,6 +130,7 @@ export class Reconciliation {
     this.#leading = false;
     for (const { timer } of this.#postponed.values()) timer.cancel();
     this.#postponed.clear();
+    this.#options.warnings?.clear(memberNotReconciled);
     this.#timer?.cancel();
     this.#timer = undefined;
   }
@@ -183,6 +189,7 @@ export class Reconciliation {
     } finally {
       const next = this.#underWay.get(name);
       this.#underWay.delete(name);
+      this.#refusals.delete(name);
       if (next !== undefined && this.#leading) await this.#inTurn(next);
     }
   }
@@ -247,6 +254,14 @@ export class Reconciliation {
       `the member ${conflictingMember.name} claims the same name or ID. The one that registers with its agent token gets the node`;
     const rejectReason = identities.memberRejectReason(member, reaped) ?? conflict ?? (await this.#follow(news));
     this.#postpone(news, rejectReason);
+    this.#updateWarning(member.name, this.#refusals.get(member.name) ?? rejectReason);
+  }
+
+  #updateWarning(name: string, reason: string | undefined): void {
+    const { config, warnings } = this.#options;
+    const isProblem = this.#leading && reason !== undefined && reason !== unconfirmedServer && name !== config.nodeName;
+    if (isProblem) warnings?.raise(memberNotReconciled, `The member ${name} is skipped: ${reason}`, name);
+    else warnings?.clear(memberNotReconciled, name);
   }
 
   /**
@@ -412,8 +427,9 @@ export class Reconciliation {
       checks: [check],
       now: clock.wall(),
     });
-    if (result.kind === "rejected")
-      logger.log("error", "failed to register member", { member: member.name, error: result.message });
+    if (result.kind !== "rejected") return;
+    logger.log("error", "failed to register member", { member: member.name, error: result.message });
+    this.#refusals.set(member.name, result.message);
   }
 
   /** Another member must not look as if a token had registered it. */

@@ -22,6 +22,8 @@ import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { replicationFailing } from "../../warnings/servers.ts";
 
 /** The options of all reads at the primary datacenter. */
 export type PrimaryReadOptions = Required<Omit<ReadOptions, "maxStale">>;
@@ -47,6 +49,7 @@ export interface SecondaryReplicatorOptions {
   readonly config: Pick<AgentConfig, "acl" | "datacenter">;
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
 }
 
 /** A burst of changes in the primary datacenter shares one round. */
@@ -90,6 +93,7 @@ export class SecondaryReplicator<Table extends string> {
   stop(): void {
     this.#running?.abort();
     this.#running = undefined;
+    this.#options.warnings?.clear(replicationFailing, this.#subject);
   }
 
   async #run(cancel: Cancel): Promise<void> {
@@ -106,6 +110,7 @@ export class SecondaryReplicator<Table extends string> {
         const indexes = await copy.update();
         this.#progress = { ...this.#progress, indexes, lastSuccess: clock.wall() };
         if (failures > 0) this.#options.logger.log("info", `${this.#subject} replication has caught up`);
+        this.#options.warnings?.clear(replicationFailing, this.#subject);
         failures = 0;
         for (const table of copy.tables.filter((table) => !waiting.has(table)))
           waiting.set(
@@ -124,7 +129,8 @@ export class SecondaryReplicator<Table extends string> {
   }
 
   #noteFailure(message: string, isFirst: boolean): void {
-    const { clock, logger } = this.#options;
+    const { clock, logger, warnings } = this.#options;
+    warnings?.raise(replicationFailing, `${this.#subject} replication fails: ${message}`, this.#subject);
     if (isFirst || message !== this.#progress.lastErrorMessage)
       logger.log("warn", `${this.#subject} replication error (will retry if still leader)`, { error: message });
     this.#progress = { ...this.#progress, lastError: clock.wall(), lastErrorMessage: message };

@@ -27,6 +27,8 @@ import { deepEqual } from "../../types/same.ts";
 import type { PersistedServiceDefaults } from "./file-formats.ts";
 import type { LocalState, ServiceDefaultsMerger } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { serviceDefaultsUnavailable } from "../../warnings/configuration.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
 const firstResultWaitMax: Millis = 2000;
@@ -37,6 +39,7 @@ export interface CentralConfigOptions {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly persisted: Pick<LocalPersistence, "defaults" | "saveDefaults"> | undefined;
 }
 
@@ -139,13 +142,15 @@ export class CentralConfig implements ServiceDefaultsMerger {
   }
 
   #follow(id: string, { query, token }: DefaultsRequest): () => void {
-    const { cache, clock, logger } = this.#options;
+    const { cache, clock, logger, warnings } = this.#options;
     const received = new CancelSource();
     const first: Promise<unknown> = pause(clock, firstResultWaitMax, received).then(() => this.#firstResults.delete(first));
     this.#firstResults.add(first);
     let logged = "";
     const onOutcome = (error: string): void => {
       if (error && error !== logged) logger.log("warn", "Cannot read the central defaults of a service", { service: id, error });
+      if (error) warnings?.raise(serviceDefaultsUnavailable, `Cannot read the defaults of "${id}": ${error}`, id);
+      else warnings?.clear(serviceDefaultsUnavailable, id);
       logged = error;
       received.abort();
     };
@@ -163,6 +168,7 @@ export class CentralConfig implements ServiceDefaultsMerger {
     return () => {
       stop();
       received.abort();
+      warnings?.clear(serviceDefaultsUnavailable, id);
     };
   }
 

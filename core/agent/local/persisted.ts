@@ -29,6 +29,8 @@ import {
   serviceFileJson,
   ttlStateFileJson,
 } from "./file-formats.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { registrationNotLoaded } from "../../warnings/configuration.ts";
 
 export interface LocalPersistence {
   defaults(): Promise<readonly PersistedServiceDefaults[]>;
@@ -52,14 +54,17 @@ export interface LocalPersistenceOptions {
   readonly crypto: Crypto;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
 }
 
 export function createLocalPersistence(options: LocalPersistenceOptions): LocalPersistence {
   const { logger } = options;
+  // Defaults and TTL states are replaced in normal operation, so a damaged one needs no warning.
+  const replaceable = { ...options, warnings: undefined };
   const services = new Folder(options, "services");
-  const configs = new Folder(options, "services/configs");
+  const configs = new Folder(replaceable, "services/configs");
   const checks = new Folder(options, "checks");
-  const states = new Folder(options, "checks/state");
+  const states = new Folder(replaceable, "checks/state");
   return {
     defaults: async () => [...(await configs.readAll(parseServiceDefaultsFile)).values()],
     saveDefaults: (id, defaults) =>
@@ -111,6 +116,7 @@ class Folder {
     this.#names?.add(name);
     try {
       await files.put(name, content);
+      this.#options.warnings?.clear(registrationNotLoaded, name);
     } catch (error) {
       // If only the sync has failed, the file is there.
       if (isNew && (await files.get(name).catch(() => content)) === undefined) this.#names?.delete(name);
@@ -124,11 +130,12 @@ class Folder {
     if (this.#names?.has(name) === false) return;
     await this.#options.files.delete(name);
     this.#names?.delete(name);
+    this.#options.warnings?.clear(registrationNotLoaded, name);
   }
 
   /** Returns the items by ID. Renames the files that are named by SHA-256. */
   async readAll<Item>(read: (content: JsonObject) => PersistedItem<Item>): Promise<ReadonlyMap<string, Item>> {
-    const { files, logger, clock } = this.#options;
+    const { files, logger, warnings, clock } = this.#options;
     const turns = new Turns(clock);
     const items = new Map<string, Item>();
     const names = (await files.list(`${this.#path}/`)).filter((name) => !name.includes("/", this.#path.length + 1));
@@ -150,6 +157,8 @@ class Folder {
       } catch (error) {
         const details = { file: name, error: messageOf(error) };
         logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", details);
+        // The error may quote the file, which holds a token.
+        warnings?.raise(registrationNotLoaded, `Cannot decode the file ${name}. The log of the start has the error`, name);
       }
     }
     return items;

@@ -29,6 +29,8 @@ import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { rebootCleanupFailing } from "../../warnings/configuration.ts";
 
 const fileName = "boot-id";
 const gossipFileName = "serf/local.snapshot";
@@ -53,6 +55,7 @@ const tooManyLocks = /a transaction may delete or release/;
 export interface RebootOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly files: FileStore;
   readonly node: () => { readonly id: string; readonly node: string; readonly address: string; readonly datacenter: string };
   readonly store: Pick<StoreApi, "read" | "write">;
@@ -156,12 +159,20 @@ export class Reboot {
       this.#schedule(backoffDelay(range, 0), backoffDelay(range, 1));
     };
     this.#sharedAttempt().then(
-      () => again(deniedDelayMax),
+      () => {
+        this.#warnIfPending("Permission denied");
+        again(deniedDelayMax);
+      },
       (error: unknown) => {
         logger.log("debug", "cannot end sessions from before this machine's boot yet", { error: messageOf(error) });
+        this.#warnIfPending(messageOf(error));
         again(retryDelayMax);
       },
     );
+  }
+
+  #warnIfPending(cause: string): void {
+    if (this.#hasRebooted && this.#pendingBoot !== undefined) this.#options.warnings?.raise(rebootCleanupFailing, cause);
   }
 
   #schedule(delay: Millis, nextDelay: Millis): void {
@@ -279,6 +290,7 @@ export class Reboot {
     if (this.#pendingBoot === undefined) return;
     await this.#saveBootId(this.#pendingBoot);
     this.#pendingBoot = undefined;
+    this.#options.warnings?.clear(rebootCleanupFailing);
     this.#timer?.cancel();
   }
 

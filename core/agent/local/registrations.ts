@@ -57,6 +57,8 @@ import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
 import { redactDefinition, redactUrls } from "./shown-definition.ts";
 import { TtlStateWriter } from "./ttl-states.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { checkCannotRun } from "../../warnings/configuration.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;
@@ -72,6 +74,7 @@ export interface RegistrationsOptions {
   readonly hooks: Hooks;
   readonly pluginTypes: PluginCheckTypes;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly persisted: LocalPersistence | undefined;
@@ -356,6 +359,7 @@ export class Registrations implements LocalApi {
     this.#deferred.delete(id);
     this.#ttlStates.forget(id);
     this.#state.removeCheck(id);
+    this.#options.warnings?.clear(checkCannotRun, id);
   }
 
   async updateTtl(id: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
@@ -424,6 +428,7 @@ export class Registrations implements LocalApi {
    */
   onCheckResult(checkId: string, status: CheckFields["status"], output: string): void {
     const config = this.#options.config();
+    if (status !== "critical") this.#options.warnings?.clear(checkCannotRun, checkId);
     const syncUrgency = this.#state.updateCheck(checkId, status, config.discardCheckOutput ? "" : output);
     const interval = config.checkUpdateInterval;
     if (syncUrgency === "later" && !this.#deferred.has(checkId)) {
@@ -525,6 +530,7 @@ export class Registrations implements LocalApi {
       if (isOverridden) continue;
 
       this.#options.logger.log("warn", "Check cannot run", { check: id, error: message });
+      this.#options.warnings?.raise(checkCannotRun, `The check "${id}" is critical: ${message}`, id);
       this.onCheckResult(id, "critical", message);
     }
   }
@@ -674,6 +680,7 @@ export class Registrations implements LocalApi {
       this.#addCheck({ ...definition, status: "critical" });
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
+      this.#options.warnings?.raise(checkCannotRun, `The check "${id}" was not restored: ${messageOf(error)}`, id);
     }
   }
 
@@ -694,6 +701,7 @@ export class Registrations implements LocalApi {
     const { status, output } = earlier ?? fields;
     if (earlier === undefined) this.#state.untestedChecks.add(definition.id);
     this.#state.setCheck({ ...fields, status, output }, definition.token, isFromFile);
+    this.#options.warnings?.clear(checkCannotRun, definition.id);
   }
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {

@@ -75,7 +75,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
-  const responses = createResponseBudget("forwardedResponses", runtime, logger);
+  const responses = createResponseBudget("forwardedResponses", runtime, logger, options.warnings);
   const serversOf: DatacenterRouterOptions["serversOf"] = (name, settings) => {
     const secured = streamsTo(name);
     return secured && network?.createClientServers({ ...settings, streams: secured, responses });
@@ -124,7 +124,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
 function createReplica(options: RoleOptions, logger: Logger, peers: Peers, sockets: boolean) {
-  const { runtime, storage, config, nodeId, cacheBudget } = options;
+  const { runtime, storage, config, nodeId, cacheBudget, warnings } = options;
   const { clock, metrics, memory } = runtime;
   const catalog = new Catalog();
   cacheBudget.caches.push({
@@ -143,12 +143,13 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
   });
   // The budget limits the Raft log, and leaves that log out of its figures.
   const apart = { logBytes: () => raft.logBytes, connectionBytes: () => runtime.streams?.budget?.().bytes ?? 0 };
-  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, ...apart });
+  const budget = new MemoryBudget({ memory, clock, logger, warnings, metrics, catalog, cacheBudget, ...apart });
   const { logBytesMax } = budget;
   const disk = new DiskBudget({
     storage,
     clock,
     logger,
+    warnings,
     metrics,
     nodeId,
     nodeName: config.nodeName,
@@ -164,6 +165,7 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
     nodeId,
     sockets,
     logger,
+    warnings,
     peers,
     state,
     logBytesMax,
@@ -187,6 +189,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const requestLimiter = new RequestLimiter({
     clock,
     logger: logger.child("rpc-rate-limit"),
+    warnings: options.warnings,
     metrics,
     limits: () => currentConfig().limits.requestLimits,
     isLeader: () => raft.isLeader(),
@@ -220,11 +223,11 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
 
 /** The work that only the leader does. */
 function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store, queryCache }: Stores) {
-  const { runtime, config, currentConfig, nodeId } = options;
+  const { runtime, config, currentConfig, nodeId, warnings } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, disk, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
-  const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
+  const autopilot = new Autopilot({ ...commonOptions, warnings, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
   const archives = new Archiver({
     clock,
@@ -251,6 +254,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const leader = new Leader({
     clock,
     logger,
+    warnings,
     metrics,
     alarms,
     config,

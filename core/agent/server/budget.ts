@@ -5,6 +5,7 @@ import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { WarningSink, WarningType } from "../../warnings/warnings.ts";
 
 const warningInterval: Millis = 60_000;
 
@@ -33,6 +34,19 @@ export function limitRetention(retention: Retention, bytesMax: number): Retentio
 export type BudgetState = "ok" | "low" | "full";
 
 const logLevels = { ok: "info", low: "warn", full: "error" } as const;
+
+/** "full" raises both warnings and hides "low", so that a state between the two stays listed. */
+export function updateBudgetWarnings(
+  warnings: WarningSink | undefined,
+  types: Readonly<Record<"low" | "full", WarningType>>,
+  state: BudgetState,
+  cause: string,
+): void {
+  if (state === "ok") warnings?.clear(types.low);
+  else warnings?.raise(types.low, cause);
+  if (state === "full") warnings?.raise(types.full, cause);
+  else warnings?.clear(types.full);
+}
 
 /** Logs each change of a budget's state, and repeats a bad state once a minute. */
 export class BudgetLog {

@@ -31,7 +31,9 @@ import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { diskState } from "../../types/thresholds.ts";
-import { BudgetLog, limitRetention, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { diskFull, diskLow } from "../../warnings/resources.ts";
 
 const mebibyte = 1024 * 1024;
 /** With a share of this size, and of that of a snapshot, Raft's usual limits are the lower ones. */
@@ -50,12 +52,14 @@ const firstMeasureTimeout: Millis = 1000;
 /** An older measurement is unknown, so that a call that hangs cannot refuse writes for ever. */
 const measurementAgeMax: Millis = 15_000;
 
+const warningTypes = { low: diskLow, full: diskFull } as const;
 const remedy = "Delete keys or deregister services, or give the servers more disk space";
 
 export interface DiskBudgetOptions {
   readonly storage: Pick<Storage, "measureSpace" | "snapshots">;
   readonly clock: Pick<Clock, "monotonic" | "after">;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
   readonly nodeName: string;
@@ -168,15 +172,23 @@ export class DiskBudget {
 
   /** Call this once a second, on every server. */
   emitMetrics(): void {
-    const { metrics } = this.#options;
+    const { metrics, warnings } = this.#options;
     // The measurement may have become too old.
     if (this.#own !== undefined) this.#decide(this.#health);
     const disk = this.report();
-    if (disk === undefined) return;
+    if (disk === undefined) {
+      updateBudgetWarnings(warnings, warningTypes, "ok", "");
+      return;
+    }
     metrics.gauge("disk.total_bytes").set(disk.totalBytes);
     metrics.gauge("disk.free_bytes").set(disk.freeBytes);
     metrics.gauge("disk.needed_bytes").set(disk.neededBytes);
-    this.#log.note(diskState(disk), { free: inMebibytes(disk.freeBytes), needed: inMebibytes(disk.neededBytes) });
+
+    const state = diskState(disk);
+    const [free, needed] = [inMebibytes(disk.freeBytes), inMebibytes(disk.neededBytes)];
+    this.#log.note(state, { free, needed });
+    const cause = `It has ${free} of free disk space, and needs ${needed} for its log and snapshots`;
+    updateBudgetWarnings(warnings, warningTypes, state, cause);
   }
 
   /** Until a restore ends, the snapshots of the servers hold both the old state and the new one. */

@@ -29,6 +29,7 @@ import type { Resolver } from "../acl/resolver.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "lag" | "aclStore"> {
   readonly tls: AgentTls;
@@ -36,6 +37,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly config: AgentConfig;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   /** Methods that a caller without a client certificate may use. */
   readonly unverifiedMethods: readonly string[];
@@ -81,6 +83,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     streams,
     clock,
     logger: logger.child("rpc"),
+    warnings: options.warnings,
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
     handlers: withRequestLimits(options.requestLimiter, [

@@ -20,7 +20,9 @@ import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
-import { BudgetLog, limitRetention, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { memoryFull, memoryLow } from "../../warnings/resources.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** Garbage is collected at this share of the budget, because some engines know no limit. */
@@ -55,6 +57,7 @@ export interface MemoryBudgetOptions {
   readonly memory: Memory | undefined;
   readonly clock: Pick<Clock, "monotonic">;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly cacheBudget: Pick<CacheBudget, "bytes" | "trim">;
   readonly catalog: Pick<Catalog, "estimatedSnapshotBytes" | "isGrownBy" | "unsharedBytes">;
@@ -295,6 +298,8 @@ export class MemoryBudget {
     const { used, limit } = this.#tightest();
     const state = used / limit >= fullShare ? "full" : used / limit >= warningShare ? "low" : "ok";
     this.#stateLog.note(state, { used: inMebibytes(used), limit: inMebibytes(limit) });
+    const cause = `Its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold`;
+    updateBudgetWarnings(this.#options.warnings, { low: memoryLow, full: memoryFull }, state, cause);
   }
 }
 

@@ -18,6 +18,8 @@ import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-l
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { limitReached } from "../../warnings/resources.ts";
 
 type OperationType = "read" | "write";
 
@@ -79,6 +81,7 @@ const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
 export interface RequestLimiterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** A reload may change them. */
   readonly limits: () => AgentConfig["limits"]["requestLimits"];
@@ -120,7 +123,7 @@ export class RequestLimiter {
   }
 
   #admit(type: OperationType, method: string, source: string): void {
-    const { clock, logger, metrics, limits, isLeader } = this.#options;
+    const { clock, logger, warnings, metrics, limits, isLeader } = this.#options;
     const { mode, readRate, writeRate } = limits();
     const rate = type === "read" ? readRate : writeRate;
     const now = clock.monotonic();
@@ -139,6 +142,9 @@ export class RequestLimiter {
         limit_enforced: isEnforced,
         rate,
       });
+      const setting = `limits.request_limits.${type}_rate`;
+      const cause = `Refusing requests beyond ${rate} a second, such as ${method} from ${source}. Raise ${setting}`;
+      if (isEnforced) warnings?.raise(limitReached, cause, setting);
     }
     if (!isEnforced) return;
 

@@ -37,6 +37,7 @@ import type { RequestLimiter } from "./request-limiter.ts";
 import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
 import { serverStats } from "./stats.ts";
+import { updateRaftWarnings } from "./warnings.ts";
 
 export function createServer(options: RoleOptions, network: ServerNetwork | undefined): Role {
   return new Server(options, network);
@@ -176,6 +177,7 @@ class Server implements Role {
       config,
       currentConfig,
       logger: this.#logger,
+      warnings: this.#options.warnings,
       catalog,
       store,
       lag,
@@ -286,6 +288,7 @@ class Server implements Role {
     this.#components.budget.emitMetrics();
     this.#components.disk.emitMetrics();
     this.#components.members.emitMetrics();
+    updateRaftWarnings(this.#options.warnings, this.#components);
   }
 
   stats(): Readonly<Record<string, StringMap>> {

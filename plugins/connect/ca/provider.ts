@@ -28,6 +28,8 @@ import {
   uuid,
 } from "../../../core/plugin/mod.ts";
 import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
+import type { WarningSink } from "../../../core/plugin/mod.ts";
+import { meshCaFailing } from "../warnings.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;
@@ -36,6 +38,7 @@ export interface CaProviderOptions {
   readonly runtime: Pick<Runtime, "certificates" | "clock" | "crypto" | "name">;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly tls: ServerContext["tls"];
   readonly catalog: ServerContext["catalog"];
   readonly store: Pick<ServerContext["store"], "write" | "fresh">;
@@ -111,7 +114,12 @@ export class CaProvider {
     this.#creating ??= this.change(async (before) => before ?? this.#found(first)).finally(() => {
       this.#creating = undefined;
     });
-    await this.#creating;
+    try {
+      await this.#creating;
+    } catch (error) {
+      this.#options.warnings?.raise(meshCaFailing, messageOf(error));
+      throw error;
+    }
   }
 
   configure({ provider, config, state = {}, isForced }: CaConfiguration): Promise<void> {
@@ -153,7 +161,8 @@ export class CaProvider {
   }
 
   #onChange(): void {
-    const { catalog, currentConfig, tls } = this.#options;
+    const { catalog, currentConfig, tls, warnings } = this.#options;
+    if (catalog.ca !== undefined) warnings?.clear(meshCaFailing);
     if (currentConfig().autoEncrypt.allowTls) tls.trustAlso(publicCaRoots(catalog.ca).roots.map(({ cert }) => cert));
     // A restore may precede the first root, and readers of a shared answer never call `prepare`.
     if (catalog.ca === undefined && this.#hasReaders) this.prepareSoon();

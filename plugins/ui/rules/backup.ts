@@ -1,4 +1,5 @@
 /** Judges the scheduled snapshots of a datacenter. */
+import { isSnapshotOverdue } from "../../../core/types/thresholds.ts";
 
 /** The answer of `GET /v1/operator/snapshot-schedule`. */
 export interface SnapshotSchedule {
@@ -9,14 +10,11 @@ export interface SnapshotSchedule {
   readonly LastError: string;
 }
 
-/** A snapshot is one interval old when the next begins, and that one needs time, too. */
-const intervalsMax = 2;
-const graceSeconds = 60;
-
 /** "failing" comes before "overdue", because its error says why. */
 export function backupState(schedule: SnapshotSchedule): "off" | "pending" | "ok" | "failing" | "overdue" {
   if (!schedule.Enabled) return "off";
   if (schedule.LastError !== "") return "failing";
   if (schedule.LastSuccess === null) return "pending";
-  return schedule.LastSuccess.AgeSeconds > intervalsMax * schedule.IntervalSeconds + graceSeconds ? "overdue" : "ok";
+  const isOverdue = isSnapshotOverdue({ ageSeconds: schedule.LastSuccess.AgeSeconds, intervalSeconds: schedule.IntervalSeconds });
+  return isOverdue ? "overdue" : "ok";
 }

@@ -12,6 +12,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { Warnings } from "../../../core/warnings/warnings.ts";
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: planted`), { code });
 
@@ -42,6 +43,20 @@ describe("file descriptor exhaustion", () => {
     await clock.advance(31_000);
     assert.deepEqual(await Promise.all(acts), [1, 2, 3]);
     assert.equal(told.length, 1);
+  });
+
+  it("resources-exhausted is listed while operations keep failing with EMFILE", async () => {
+    const clock = new VirtualClock();
+    const warnings = new Warnings(clock);
+    const retrier = new ExhaustionRetrier(clock, silent, warnings);
+    let isOver = false;
+    void retrier.outlast(async () => isOver || Promise.reject(failure("EMFILE")));
+    await clock.advance(0);
+    await clock.advance(10_000);
+    assert.equal(warnings.list()[0]?.code, "resources-exhausted");
+    isOver = true;
+    await clock.advance(20_000);
+    assert.deepEqual(warnings.list(), []);
   });
 
   it("a file operation fails when ENFILE lasts beyond the retry timeout", async () => {

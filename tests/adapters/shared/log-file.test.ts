@@ -3,6 +3,7 @@ import { text } from "../../../core/types/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 interface Scene {
   readonly file: LogFile;
@@ -122,11 +123,13 @@ describe("a log file", () => {
     const appendFile = (path: string, content: Uint8Array): Promise<void> =>
       broken ? Promise.reject(new Error("no space left on device")) : world.appendFile(path, content);
     const host = { ...bound(world), appendFile };
-    const { file, errors } = await scene({ host });
+    const warnings = new RaisedWarnings();
+    const { file, errors } = await scene({ host, warnings });
     for (const state of [true, true, false, true]) {
       broken = state;
       file.write("a");
       await file.flushed();
+      assert.deepEqual(warnings.names, broken ? ["log-output-failing log_file"] : []);
     }
     assert.deepEqual(errors, ["no space left on device", "no space left on device"]);
     broken = false;

@@ -73,4 +73,24 @@ describe("an agent with auto_reload_config", () => {
       })(),
     );
   });
+
+  for (const trigger of ["a changed file", "a request"])
+    it(`a reload by ${trigger} lists reload-failed or restart-required until the files match the agent`, async () => {
+      const world = new World("auto-reload");
+      const host = world.host("a");
+      host.files["/etc/consul.d/agent.hcl"] = `auto_reload_config = ${trigger === "a changed file"}`;
+      const agent = await world.run(start(host, []));
+      const warningsAfter = async (content: string): Promise<string> => {
+        host.files["/etc/consul.d/more.hcl"] = content;
+        if (trigger === "a request") await world.run(agent.reload().catch(() => {}));
+        await world.run(new Promise<void>((resolve) => world.at(5_000, resolve)));
+        const warnings = agent.warnings.list().map(({ code, cause }) => `${code}: ${cause}`);
+        return warnings.join("\n");
+      };
+      assert.equal(await warningsAfter(""), "");
+      assert.match(await warningsAfter("log_level = {"), /^reload-failed: .*more\.hcl/);
+      assert.equal(await warningsAfter(""), "");
+      assert.equal(await warningsAfter("log_json = true"), "restart-required: These settings have changed: log_json");
+      assert.equal(await warningsAfter(""), "");
+    });
 });

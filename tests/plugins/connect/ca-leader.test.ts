@@ -13,6 +13,8 @@ import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { waitFor } from "../../support/wait-limit.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { RootExpiryMonitor } from "../../../plugins/connect/ca/root-expiry.ts";
 
 const hour = 3_600_000;
 const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };
@@ -21,6 +23,8 @@ const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };
 class Leader {
   readonly catalog = new Catalog();
   readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
+  readonly warnings = new RaisedWarnings();
+  writeFailure: Error | undefined;
   readonly provider: CaProvider;
   readonly routine: CaLeaderRoutine;
   readonly #ca: Ca;
@@ -31,6 +35,7 @@ class Leader {
     const connect = { isEnabled: true, caConfig: lifetimes };
     const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {} };
     const write = async (command: Command) => {
+      if (this.writeFailure) throw this.writeFailure;
       const result = catalog.apply(catalog.lastIndex + 1, command);
       catalog.watches.flush();
       return result;
@@ -42,6 +47,7 @@ class Leader {
       currentConfig: () => config,
       runtime: { certificates, clock, crypto: createCrypto() },
       logger: { log: () => {} },
+      warnings: this.warnings,
       tokens: { get: () => "" },
       store: { fresh: async () => {}, write },
       datacenters: { store: () => primary },
@@ -80,6 +86,39 @@ class Leader {
     return this.catalog.ca!;
   }
 }
+
+describe("warnings about the CA", () => {
+  it("mesh-ca-failing is raised until the first root is created", async () => {
+    const leader = new Leader(new VirtualClock());
+    leader.writeFailure = new Error("out of memory");
+    await assert.rejects(leader.provider.prepare());
+    assert.deepEqual(leader.warnings.names, ["mesh-ca-failing"]);
+    leader.writeFailure = undefined;
+    await leader.provider.prepare();
+    assert.deepEqual(leader.warnings.names, []);
+  });
+
+  for (const end of ["a rotation", "the end of the leadership"])
+    it(`mesh-root-expiring begins 30 days before mesh-root-expired, and ${end} clears them`, async () => {
+      const clock = new VirtualClock();
+      const leader = new Leader(clock);
+      const { catalog, warnings } = leader;
+      const monitor = new RootExpiryMonitor({ catalog, clock, warnings });
+      const warningsWithDaysLeft = async (days: number) => {
+        clock.wallOffset += leader.record.root.notAfter - days * 24 * hour - clock.wall();
+        await clock.advance(60_000);
+        return warnings.names;
+      };
+      monitor.start();
+      await leader.provider.prepare();
+      assert.deepEqual(await warningsWithDaysLeft(31), []);
+      assert.deepEqual(await warningsWithDaysLeft(29), ["mesh-root-expiring"]);
+      assert.deepEqual(await warningsWithDaysLeft(0), ["mesh-root-expired"]);
+      if (end === "a rotation") await leader.rotate();
+      else monitor.stop();
+      assert.deepEqual(warnings.names, []);
+    });
+});
 
 describe("CaLeaderRoutine", () => {
   it("CaLeaderRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {

@@ -12,6 +12,7 @@ import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { putDefaults } from "../../support/routing-records.ts";
 import { settle } from "../../support/virtual-clock.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 describe("config entries at a client agent", () => {
   let cluster: ClusterHandle;
@@ -60,26 +61,35 @@ describe("config_entries.bootstrap", () => {
     await assert.rejects(createAgent({ config }), /config_entries.bootstrap: service-splitter\/web: no splits configured/);
   });
 
-  it("config_entries.bootstrap overwrites no entry on reload and only logs a conflicting one", async () => {
+  it("config_entries.bootstrap overwrites no entry on reload and warns of a conflicting one until it is removed", async () => {
     const catalog = new Catalog();
     const write = async (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
     await write(putDefaults("web"));
     const gateway = { Kind: "terminating-gateway", Name: "out" };
     const bootstrapEntries = [{ Kind: "service-defaults", Name: "web" }, { Kind: "service-router", Name: "tcp" }, gateway];
     const logged: string[] = [];
-    await configEntryLeaderRoutine({
+    const warnings = new RaisedWarnings();
+    const routine = configEntryLeaderRoutine({
+      warnings,
       config: { datacenter: "dc1", acl: { primaryDatacenter: "dc1" } },
       currentConfig: () => ({ bootstrapEntries }),
       store: { read: async (query: QueryOf<"configEntry">) => catalog.evaluate<"configEntry">(query) },
       raft: { write },
       logger: { log: (_level: string, _message: string, { name }: { name: string }) => logged.push(name) },
-    } as never).reconfigure?.();
+    } as never);
+    await routine.reconfigure?.();
     const { result } = catalog.evaluate<"configEntries">({ kind: "configEntries", entryKinds });
     assert.deepEqual(
       result.map(({ entry }) => entry),
       [putDefaults("web").entry, gateway],
     );
-    assert.deepEqual(logged, ["tcp"]);
+    assert.deepEqual([logged, warnings.names], [["tcp"], ["bootstrap-entry-rejected service-router/tcp"]]);
+    routine.stop?.();
+    assert.deepEqual(warnings.names, []);
+    await routine.initialize?.();
+    bootstrapEntries.splice(1, 1);
+    await routine.reconfigure?.();
+    assert.deepEqual(warnings.names, []);
   });
 });
 

@@ -11,6 +11,7 @@ import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const hour = 3_600_000;
 
@@ -23,13 +24,14 @@ function holding(chance = 0.5) {
     if (signer.failure) throw signer.failure;
     return { index, cert: "", key: "", serial: "", uri: "", notBefore: clock.wall(), notAfter: clock.wall() + 100 * hour };
   };
-  const holder = new LeafRenewer({ clock, sign, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
+  const warnings = new RaisedWarnings();
+  const holder = new LeafRenewer({ clock, sign, warnings, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
   /** The first of the roots is the active one. */
   const after = async (time: number, roots = "a") => {
     await clock.advance(time);
     return (await holder.current({ activeId: roots.charAt(0), roots: [...roots].map((id) => ({ id })) })).leaf.index;
   };
-  return { after, signer, clock };
+  return { after, signer, clock, warnings };
 }
 
 describe("leaf certificate renewal", () => {
@@ -65,6 +67,17 @@ describe("leaf certificate renewal", () => {
     await assert.rejects(after(hour), /no leader/);
     signer.failure = undefined;
     assert.equal(await after(0), 4);
+  });
+
+  it("a failed renewal raises leaf-renewal-failing until one succeeds", async () => {
+    const { after, signer, warnings } = holding();
+    await after(0);
+    signer.failure = new Error("the CA is broken");
+    await after(91 * hour);
+    assert.deepEqual(warnings.names, ["leaf-renewal-failing"]);
+    signer.failure = undefined;
+    await after(hour);
+    assert.deepEqual(warnings.names, []);
   });
 
   it("a leaf certificate is no longer served once its renewal fails with permission denied", async () => {

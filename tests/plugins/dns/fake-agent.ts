@@ -12,6 +12,7 @@ import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { finish } from "../../../core/types/steps.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const dnsDefaults: DnsConfig = {
   allowStale: true,
@@ -163,13 +164,16 @@ class FakeStore {
 export interface FakeAgent {
   readonly agent: AgentApi;
   readonly store: FakeStore;
+  readonly warnings: RaisedWarnings;
   /** Replaces the configuration, as a reload does. */
   configure(changes: { readonly [Key in keyof AgentConfig]?: AgentConfig[Key] }): void;
 }
 
 export function fakeAgent(): FakeAgent {
   const store = new FakeStore();
+  const warnings = new RaisedWarnings();
   const held = {
+    warnings,
     config: baseConfig as unknown as AgentConfig,
     store: store as unknown as StoreApi,
     cluster: { datacenters: () => ["dc1", "dc2"] },
@@ -178,6 +182,7 @@ export function fakeAgent(): FakeAgent {
   return {
     agent: held as unknown as AgentApi,
     store,
+    warnings,
     configure(changes) {
       held.config = { ...held.config, ...changes };
     },

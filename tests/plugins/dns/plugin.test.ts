@@ -11,6 +11,7 @@ import { constantRandom, settle, VirtualClock } from "../../support/virtual-cloc
 import { fakeAgent, nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { FakeDatagrams, FakeStream, FakeStreams } from "./fake-network.ts";
 import { encodeQuery, printReply, Telemetry } from "./script.ts";
+import { createHooks } from "../../../core/plugin/hooks.ts";
 
 const client = { host: "127.0.0.1", port: 5000 };
 const recursor = { host: "9.9.9.9", port: 53 };
@@ -22,6 +23,7 @@ class Bench {
   readonly fake = fakeAgent();
   readonly announced: unknown[][] = [];
   readonly telemetry = new Telemetry();
+  readonly hooks = createHooks(() => {});
   #lastId = 0;
   readonly lifecycle: Lifecycle;
 
@@ -44,6 +46,7 @@ class Bench {
     const context = {
       runtime,
       agent: this.fake.agent,
+      hooks: this.hooks,
       logger: this.telemetry.logger,
       extensions: () => [],
       announce: (...listener: unknown[]) => this.announced.push(listener),
@@ -451,6 +454,28 @@ describe("DNS recursion", () => {
     await settle();
     assert.match(printReply(bench.datagrams.sent[3]?.payload as Bytes)[0] as string, /^NXDOMAIN rd ra/);
     assert.equal(bench.telemetry.logged[0], "debug | example.com. type 1 | 2 | 9.9.9.9:53");
+  });
+
+  it("a recursor that times out raises dns-recursor-failing until it replies", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    await bench.clock.advance(2000);
+    assert.deepEqual(bench.fake.warnings.names, ["dns-recursor-failing 9.9.9.9:53"]);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    const forwarded = bench.datagrams.sent.at(-1);
+    bench.datagrams.deliver(forwarded?.from as number, recursor, recursorReply(forwarded?.payload as Bytes));
+    await settle();
+    assert.deepEqual(bench.fake.warnings.names, []);
+  });
+
+  it("an entry of recursors that is no address raises dns-recursor-invalid until a reload removes it", async () => {
+    const { bench } = await queryRecursors(["9.9.9.9:port"]);
+    assert.deepEqual(bench.fake.warnings.names, ["dns-recursor-invalid"]);
+    bench.fake.configure({ recursors: ["9.9.9.9"] });
+    bench.hooks.notify("configReloaded", bench.fake.agent.config);
+    assert.deepEqual(bench.fake.warnings.names, []);
   });
 
   it("DNS recursion re-resolves a recursor's host name and skips the recursor while that fails", async () => {

@@ -37,17 +37,19 @@ async function setUp(sizes: Record<string, number>, { isKept = (_name: string): 
   });
   await clock.advance(1000);
   const halted = () => Object.keys(sizes).filter((namespace) => informer.itemsOf(`${namespace}/0`) === undefined);
-  return { clock, listed, halted, kept: () => [...informer.serviceKeys()].length };
+  return { clock, informer, listed, halted, kept: () => [...informer.serviceKeys()].length };
 }
 
 describe("the quotas of the sync", () => {
   it("an informer keeps nothing of a namespace over its quota, and lists only that one until it fits", async () => {
     const sizes = { greedy: 1000, modest: 10 };
-    const { clock, listed, halted, kept } = await setUp(sizes);
+    const { clock, informer, listed, halted, kept } = await setUp(sizes);
     await clock.advance(15_000);
     assert.deepEqual([halted(), kept(), listed], [["greedy"], 10, [undefined, "greedy"]]);
+    assert.match(informer.failure ?? "", /of the namespace greedy: it has more than 10/);
     sizes.greedy = 10;
     await clock.advance(15_000);
+    assert.equal(informer.failure, undefined);
     assert.deepEqual([halted(), kept()], [[], 20]);
   });
 

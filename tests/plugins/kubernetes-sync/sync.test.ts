@@ -11,12 +11,14 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { service, slice } from "./objects.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 /** Each call of `lead` starts a new leadership, for which the API server has no objects. */
 function setUp() {
   const [catalog, clock, logged] = [new Catalog(), new VirtualClock(), [] as string[]];
   const watchers = new Map<string, (object: Json, isDeleted: boolean) => void>();
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
+  const warnings = new RaisedWarnings();
   let cancel = new CancelSource();
   const writeAsLeader = (command: Command) => pause(clock, 100, cancel).then(() => apply(command));
   const server = { catalogReader: catalog, store: { writeAsLeader, now: () => clock.wall() } } as unknown as ServerContext;
@@ -30,7 +32,7 @@ function setUp() {
     });
     const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
     const runtime = { clock, metrics: createMetrics(clock) } as unknown as Runtime;
-    void new Sync({ settings, server, runtime, logger, cancel, datacenter: "dc1", openClient }).run();
+    void new Sync({ settings, server, runtime, logger, warnings, cancel, datacenter: "dc1", openClient }).run();
     await clock.advance(0);
     await clock.advance(1000);
   }
@@ -47,7 +49,7 @@ function setUp() {
     await clock.advance(0);
     await clock.advance(time);
   }
-  return { catalog, clock, logged, apply, lead, send, deploy, addressesOf, pass };
+  return { catalog, clock, logged, warnings, apply, lead, send, deploy, addressesOf, pass };
 }
 
 const manyAddresses = (length: number) => Array.from({ length }, (_, at) => `10.1.${at >> 8}.${at & 255}`);
@@ -61,6 +63,31 @@ describe("the loop of the Kubernetes sync", () => {
     await pass(1350);
     assert.deepEqual([addressesOf("c-modest"), addressesOf("b-greedy")], [["10.0.0.1"], []]);
   });
+
+  it("kubernetes-sync-failing is raised while somebody else has the node of the sync", async () => {
+    const { lead, apply, pass, warnings } = setUp();
+    apply(registration("taken"));
+    await lead({ node_name: "taken" });
+    await pass(5000);
+    assert.deepEqual(warnings.names, ["kubernetes-sync-failing"]);
+    apply({ kind: "deregister", node: "taken", serviceId: undefined, checkId: undefined, now: 0 });
+    await pass(20_000);
+    assert.deepEqual(warnings.names, []);
+  });
+
+  for (const end of ["it is fixed", "the leadership ends"])
+    it(`a Service that cannot be synced raises kubernetes-service-not-synced until ${end}`, async () => {
+      const { lead, deploy, pass, warnings } = setUp();
+      await lead();
+      deploy("shop/web", ["10.0.0.1"], { "consul.hashicorp.com/service-name": "consul" });
+      await pass(5000);
+      assert.deepEqual(warnings.names, ["kubernetes-service-not-synced"]);
+      assert.match(warnings.causes, /^Cannot sync shop\/web: /);
+      if (end === "it is fixed") deploy("shop/web", ["10.0.0.1"]);
+      else await lead();
+      await pass(5000);
+      assert.deepEqual(warnings.names, []);
+    });
 
   it("the sync goes on with its queue although a resync takes longer than its interval", async () => {
     const { catalog, clock, lead, deploy, addressesOf, pass } = setUp();

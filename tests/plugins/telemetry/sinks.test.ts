@@ -6,6 +6,7 @@ import { StatsiteSink } from "../../../plugins/telemetry/statsite.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const to = { host: "192.0.2.1", port: 8125 };
 const logger = { log: () => {}, enabled: () => false, child: () => logger };
@@ -75,7 +76,8 @@ describe("a statsd sink", () => {
     const bind: Datagrams["bind"] = async (at) => ({ local: at, send: ({ host }) => sent.push(host), close: async () => {} });
     let addresses: readonly string[] | undefined;
     const resolve = async (): Promise<readonly string[]> => addresses ?? Promise.reject(new Error("no such host"));
-    const statsd = new StatsdSink({ clock, datagrams: { bind }, logger, to: { host: "collector", port: 8125 }, resolve });
+    const [warnings, collector] = [new RaisedWarnings(), { host: "collector", port: 8125 }];
+    const statsd = new StatsdSink({ clock, datagrams: { bind }, logger, warnings, to: collector, resolve });
     const minute = async (): Promise<void> => {
       await clock.advance(60_000);
       await settle();
@@ -84,12 +86,12 @@ describe("a statsd sink", () => {
     };
     await statsd.start();
     await minute();
-    assert.deepEqual(sent, []);
+    assert.deepEqual([sent, warnings.names], [[], ["metrics-sink-failing collector:8125"]]);
     addresses = ["::1", "127.0.0.1"];
     await minute();
     addresses = ["fd00::1"];
     await minute();
-    assert.deepEqual(sent, ["127.0.0.1", "fd00::1"]);
+    assert.deepEqual([sent, warnings.names], [["127.0.0.1", "fd00::1"], []]);
     await statsd.stop();
     assert.equal(clock.pending, 0);
   });

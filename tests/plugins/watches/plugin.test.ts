@@ -12,6 +12,7 @@ import { scriptHandlerTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 /**
  * An agent with the plugin and a key "a" that the test changes. It records the programs, HTTP
@@ -23,11 +24,13 @@ class Scene {
   readonly requests: string[] = [];
   readonly commands: { readonly command: ProcessCommand; readonly cancel: Cancel | undefined }[] = [];
   readonly sent: HttpClientRequest[] = [];
+  readonly warnings = new RaisedWarnings();
   readonly hooks: Hooks;
   readonly host: PluginHost;
   /** How programs end. "never" means that they run until they are cancelled. */
   exit: ProcessResult | "never" = { kind: "exited", code: 0, output: utf8("done"), outputBytesTotal: 4 };
   status = 200;
+  isDenied = false;
   #index = 1;
   #waiting: (() => void)[] = [];
 
@@ -48,7 +51,7 @@ class Scene {
       server: undefined,
       plugins: [watchesPlugin, api],
       runtime: this.#runtime(),
-      agent: { config } as AgentApi,
+      agent: { config, warnings: this.warnings } as unknown as AgentApi,
       hooks: this.hooks,
       logger: this.#logger("agent"),
       sections: {},
@@ -89,6 +92,7 @@ class Scene {
   async #respond(request: DirectRequest): Promise<DirectResponse> {
     const token = request.header("x-consul-token");
     this.requests.push(`${request.target}${token === undefined ? "" : ` as ${token}`}`);
+    if (this.isDenied) return { status: 403, headers: [], body: utf8("Permission denied") };
     const seen = Number(/(?:index|hash)=(\d+)/.exec(request.target)?.[1] ?? "0");
     if (seen === this.#index) {
       await new Promise<void>((resolve, reject) => {
@@ -220,6 +224,37 @@ describe("configured watches", () => {
       `debug agent: http watch handler output watch=http://h/ ${said}`,
       `error agent: http watch handler failed with output watch=http://h/ status=503 Said ${said}`,
     ]);
+    await scene.host.stop(500);
+  });
+
+  it("a watch whose query fails raises watch-failing until a query succeeds", async () => {
+    const scene = await started(watchA);
+    scene.isDenied = true;
+    await scene.change();
+    assert.deepEqual(scene.warnings.names, ["watch-failing watches[0]"]);
+    assert.match(scene.warnings.causes, /403 \(Permission denied\)/);
+    scene.isDenied = false;
+    await scene.clock.advance(5000);
+    assert.deepEqual(scene.warnings.names, []);
+    await scene.host.stop(500);
+  });
+
+  for (const end of ["a call succeeds", "the watch stops"])
+    it(`a failed handler raises watch-handler-failed until ${end}`, async () => {
+      const scene = await started(watchA);
+      const success = scene.exit;
+      scene.exit = { kind: "exited", code: 3, output: utf8(""), outputBytesTotal: 0 };
+      await scene.change();
+      assert.deepEqual(scene.warnings.names, ["watch-handler-failed watches[0]"]);
+      scene.exit = success;
+      await (end === "a call succeeds" ? scene.change() : scene.host.stop(500));
+      assert.deepEqual(scene.warnings.names, []);
+    });
+
+  it("watch-handler-failed does not reveal the URL of an HTTP handler", async () => {
+    const request = { path: "http://user:secret@h/secret", timeout: "0s" };
+    const scene = await started({ type: "key", key: "a", handler_type: "http", http_handler_config: request });
+    assert.match(scene.warnings.causes, /failed: Post "URL": context deadline exceeded$/);
     await scene.host.stop(500);
   });
 

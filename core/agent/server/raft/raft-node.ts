@@ -44,6 +44,7 @@ import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 import { persistLogConflict, recoverRaftConfiguration } from "./recovery.ts";
 import { versionRejectReason } from "./version-check.ts";
+import type { WarningSink } from "../../../warnings/warnings.ts";
 
 /** Consul's default for `raft_snapshot_interval`. */
 const snapshotInterval: Millis = 30_000;
@@ -73,6 +74,7 @@ export interface RaftNodeOptions {
   /** False if the first start bootstraps a cluster of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly peers: Pick<Peers, "send" | "formatOf" | "reportOf"> & ElectionGuardOptions["peers"];
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
@@ -150,6 +152,7 @@ export class RaftNode {
       snapshots: withPruneBeforeSave(storage.snapshots, smallDisk),
       smallDisk,
       logger: this.#logger,
+      warnings: this.#options.warnings,
       metrics: runtime.metrics,
       content: state,
       apply: (entries, awaitedFrom) => state.apply(entries, awaitedFrom),

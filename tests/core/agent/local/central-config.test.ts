@@ -9,6 +9,7 @@ import type { JsonObject } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { isSettled, loggerInto, service, startAgent } from "./fixture.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 /** An agent with the proxy "p", whose servers speak only at `respond`. */
 async function agentOn(disk = new Map<string, Uint8Array>()) {
@@ -36,7 +37,8 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
   }
   const tokens = new Map([["default", "first"]]);
   const persisted = createLocalPersistence({ files, crypto: createCrypto(), clock, logger } as never);
-  const central = new CentralConfig({ state, clock, logger, tokens, persisted, cache: { follow } } as never);
+  const warnings = new RaisedWarnings();
+  const central = new CentralConfig({ state, clock, logger, warnings, tokens, persisted, cache: { follow } } as never);
   function register(DestinationServiceName = "web"): void {
     const proxy = { DestinationServiceName, Config: { own: 1 } };
     state.setService({ ...serviceFields(serviceDefinition({ id: "p", name: "p" })), kind: "connect-proxy", proxy }, "");
@@ -52,7 +54,7 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
   central.start();
   await settle();
   const config = () => state.services.get("p")?.service.proxy?.["Config"];
-  return { central, state, clock, disk, tokens, watches, register, respond, config, files, log, onErrors };
+  return { central, state, clock, disk, tokens, watches, register, respond, config, files, log, warnings, onErrors };
 }
 
 describe("the central defaults of a proxy", () => {
@@ -147,6 +149,17 @@ describe("the central defaults of a proxy", () => {
     await respond({ a: 2 });
     assert.match(log.join(), /^error .*no space/);
   });
+
+  for (const end of ["a read succeeds", "the proxy is removed"])
+    it(`a failed read of central defaults raises service-defaults-unavailable until ${end}`, async () => {
+      const { respond, state, warnings, onErrors } = await agentOn();
+      onErrors[0]?.(new Error("Permission denied"));
+      assert.deepEqual(warnings.names, ["service-defaults-unavailable p"]);
+      if (end === "a read succeeds") await respond({});
+      else state.removeService("p");
+      await settle();
+      assert.deepEqual(warnings.names, []);
+    });
 
   it("a proxy that becomes a plain service loses its central defaults, and follows them again as a proxy", async () => {
     const { respond, state, config, watches, register } = await agentOn();

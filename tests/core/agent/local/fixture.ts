@@ -20,6 +20,7 @@ import { AgentError } from "../../../../core/types/errors.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noPluginTypes } from "../checks/script.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 const crypto = createCrypto();
 export const hour = 3_600_000;
@@ -149,7 +150,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const config = { ...defaults, checkUpdateInterval: 10_000, ...given } as AgentConfig;
   const node: ReturnType<AntiEntropyOptions["node"]> = { ...ownNode, taggedAddresses: {}, meta: {} };
   const [log, state, hooks] = [[] as string[], new LocalState(clock), createHooks(() => {})];
-  const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log) };
+  const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log), warnings: new RaisedWarnings() };
   const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
   const sync = new AntiEntropy({ ...ports, node: () => node, cluster, store: servers.store, tokens: { get: (kind) => kind } });
   const persisted = createLocalPersistence({ ...ports, files: disk, crypto });

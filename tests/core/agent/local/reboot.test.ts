@@ -6,6 +6,7 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, sessionFields } from "../../../support/registration.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { createDisk, denied, isSettled, loggerInto, ownNode, Servers } from "./fixture.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 const bound = sessionFields(1, { name: "bound", nodeChecks: ["disk", "serfHealth"] });
 const free = sessionFields(2, { name: "free", nodeChecks: ["disk"] });
@@ -24,7 +25,8 @@ async function booted({
   disk.changes = 0;
   servers.register({ checks: [checkFields("disk"), checkFields("serfHealth")] });
   for (const session of sessions) servers.apply({ kind: "sessionCreate", session, now: 0 });
-  const ports = { clock, logger: loggerInto(log), files: disk, store: servers.store };
+  const warnings = new RaisedWarnings();
+  const ports = { clock, logger: loggerInto(log), warnings, files: disk, store: servers.store };
   const reboot = new Reboot({ ...ports, node: () => node, token: () => "agent", mayHideSessions });
   await reboot.load(bootId || undefined);
   /** The saved boot ID, and the names of the sessions. */
@@ -37,7 +39,7 @@ async function booted({
     reboot.start();
     return state();
   };
-  return { reboot, clock, disk, servers, log, node, state, started };
+  return { reboot, clock, disk, servers, log, warnings, node, state, started };
 }
 
 describe("the sessions of a node after its agent starts", () => {
@@ -170,6 +172,17 @@ describe("the sessions of a node after its agent starts", () => {
       assert.deepEqual([await clock.advance(0).then(state), clock.pending], [expected, 0]);
       assert.equal(/newer ones may exist/.test(log.join()), newer !== undefined);
     });
+
+  it("reboot-cleanup-failing is raised while the sessions of an earlier boot cannot be ended", async () => {
+    const { reboot, servers, started, state, clock, warnings } = await booted();
+    servers.fail(/txn/);
+    await started();
+    assert.deepEqual(warnings.names, ["reboot-cleanup-failing"]);
+    servers.before = () => undefined;
+    reboot.retryNow();
+    await clock.advance(0).then(state);
+    assert.deepEqual(warnings.names, []);
+  });
 
   it("only new sessions that depend on the rebooted node wait, and they share one transaction", async () => {
     const { reboot, servers } = await booted();

@@ -84,6 +84,35 @@ describe("a restart", () => {
     assert.match(second.log.join(), /Failed to restore check/);
   });
 
+  for (const repair of ["replaced", "deregistered"])
+    it(`a persisted script check that is skipped raises check-cannot-run until it is ${repair}`, async () => {
+      const first = await startAgent({ enableScriptChecks: true });
+      await first.local.registerCheck(script);
+      const { local, warnings } = await restart(first, { enableScriptChecks: false });
+      assert.deepEqual(warnings.names, ["check-cannot-run s"]);
+      await (repair === "replaced" ? local.registerCheck(ttlCheck("s")) : local.deregisterCheck("s"));
+      assert.deepEqual(warnings.names, []);
+    });
+
+  it("a check in a file whose plugin is missing raises check-cannot-run until a reload removes it", async () => {
+    const { local, config, warnings } = await startAgent({ checks: [{ ...ttlCheck("r"), ttl: 0, interval: 1000, type: "redis" }] });
+    assert.match(warnings.causes, /^The check "r" is critical: No plugin of this agent provides/);
+    Object.assign(config, { checks: [] });
+    await local.reloadAll();
+    assert.deepEqual(warnings.names, []);
+  });
+
+  it("a damaged file of a check raises registration-not-loaded until the check is registered again", async () => {
+    const first = await startAgent();
+    await first.local.registerCheck(ttlCheck("a"));
+    const [name = ""] = await first.disk.list("checks/");
+    await first.disk.put(name, utf8("{"));
+    const { local, warnings } = await restart(first);
+    assert.deepEqual(warnings.names, [`registration-not-loaded ${name}`]);
+    await local.registerCheck(ttlCheck("a"));
+    assert.deepEqual(warnings.names, []);
+  });
+
   it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
     const disk = createDisk();
     for (const [at, Service] of ["web", "WEB"].entries())

@@ -1,0 +1,57 @@
+/** The types of warnings about an agent's configuration, and its services and checks. */
+import { catalogSyncFailing } from "./network.ts";
+import { pluginFailed } from "./plugins.ts";
+import type { WarningType } from "./warnings.ts";
+
+// A warning without a delay describes a state that does not end by itself.
+
+export const reloadFailed: WarningType = {
+  code: "reload-failed",
+  severity: "warning",
+  summary: "The last reload failed, so the agent runs with its earlier configuration, and may not start again.",
+  remedy: "Fix the error that the cause names, and run consul reload.",
+  delay: 0,
+};
+
+export const restartRequired: WarningType = {
+  code: "restart-required",
+  severity: "warning",
+  summary: "Settings have changed that take effect only after a restart.",
+  remedy: "Restart the agent, or undo the changes and run consul reload.",
+  delay: 0,
+};
+
+export const registrationNotLoaded: WarningType = {
+  code: "registration-not-loaded",
+  severity: "warning",
+  summary: "The file of a service or check in the data directory is damaged, so that service or check is missing.",
+  remedy: "Register the service or check again. If it is no longer needed, delete the file and restart the agent.",
+  delay: 0,
+};
+
+export const checkCannotRun: WarningType = {
+  code: "check-cannot-run",
+  severity: "warning",
+  summary: "A health check cannot run, so it does not show whether its service works.",
+  remedy: "Load the plugin or enable the setting that the cause names, and restart the agent. Or replace the check.",
+  delay: 0,
+  causedBy: [pluginFailed],
+};
+
+export const serviceDefaultsUnavailable: WarningType = {
+  code: "service-defaults-unavailable",
+  severity: "warning",
+  summary: "The agent cannot read the central defaults of a proxy or gateway, so its configuration may be out of date.",
+  remedy: "Fix the error that the cause names. With ACLs, the registration's token needs service:read for the service.",
+  delay: 30_000,
+  causedBy: [catalogSyncFailing],
+};
+
+export const rebootCleanupFailing: WarningType = {
+  code: "reboot-cleanup-failing",
+  severity: "warning",
+  summary: "The machine has rebooted, and the agent cannot end its node's earlier sessions, which may still hold locks.",
+  remedy: "Fix the error that the cause names. With ACLs, the agent token needs node:write for this node.",
+  delay: 30_000,
+  causedBy: [catalogSyncFailing],
+};

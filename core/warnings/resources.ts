@@ -1,0 +1,96 @@
+/** The types of warnings about disks, memory, CPU time and other limits of an agent. */
+import type { Millis } from "../types/ids.ts";
+import type { WarningType } from "./warnings.ts";
+
+/** These are measured and not guessed from silence, and should be listed before their effects. */
+const measuredDelay: Millis = 5000;
+
+export const serverCannotWrite: WarningType = {
+  code: "server-cannot-write",
+  severity: "critical",
+  summary: "The server cannot write to its disk, so it does not count for the quorum.",
+  remedy: "Free space and inodes, or make the file system writable. The server then writes again by itself.",
+  delay: measuredDelay,
+};
+
+const diskRemedy = "Free space on that disk or enlarge it, or delete keys or deregister services.";
+
+export const diskFull: WarningType = {
+  code: "disk-full",
+  severity: "critical",
+  summary: "The server has less disk space than it needs. If a majority does, writes that add data are refused.",
+  remedy: diskRemedy,
+  delay: measuredDelay,
+};
+
+export const diskLow: WarningType = {
+  code: "disk-low",
+  severity: "warning",
+  summary: "The server's disk space is low. Writes that add data are refused if they would leave a majority too little.",
+  remedy: diskRemedy,
+  delay: measuredDelay,
+  causedBy: [diskFull],
+};
+
+export const dataDirNotWritable: WarningType = {
+  code: "data-dir-not-writable",
+  severity: "warning",
+  summary: "The agent cannot write to its data directory, so registrations fail, and a restart may undo changes.",
+  remedy: "Free space and inodes, or make the data directory writable for the agent's user.",
+  delay: measuredDelay,
+  // The file of gossip is retried every 30 s, and other files more often or never.
+  expiresAfter: 70_000,
+  causedBy: [serverCannotWrite, diskFull],
+};
+
+export const logOutputFailing: WarningType = {
+  code: "log-output-failing",
+  severity: "warning",
+  summary: "The agent cannot write its log to the log file or to syslog, so lines are lost.",
+  remedy: "Make the directory of log_file writable and free space there, or start the syslog daemon.",
+};
+
+const memoryRemedy = "Delete keys or deregister services, or give the servers more memory.";
+
+export const memoryFull: WarningType = {
+  code: "memory-full",
+  severity: "critical",
+  summary: "The server's data has reached its memory limit, so as the leader it refuses writes that add data.",
+  remedy: memoryRemedy,
+  delay: measuredDelay,
+};
+
+export const memoryLow: WarningType = {
+  code: "memory-low",
+  severity: "warning",
+  summary: "The server's data is close to its memory limit.",
+  remedy: memoryRemedy,
+  delay: measuredDelay,
+  causedBy: [memoryFull],
+};
+
+export const processPaused: WarningType = {
+  code: "process-paused",
+  severity: "warning",
+  summary: "The agent's process is paused again and again, so requests are slow and others may take it for failed.",
+  remedy: "Give it more CPU time or memory. Look for a CPU limit of its container, swapping, or an overloaded host.",
+  // It is raised only after several pauses.
+  delay: 0,
+};
+
+export const resourcesExhausted: WarningType = {
+  code: "resources-exhausted",
+  severity: "critical",
+  summary: "The system refuses the agent further files, sockets or processes, so its work has to wait.",
+  remedy: "Raise the limit that the cause names, usually that of open files (ulimit -n, or LimitNOFILE in systemd).",
+  delay: measuredDelay,
+  expiresAfter: 15_000,
+};
+
+export const limitReached: WarningType = {
+  code: "limit-reached",
+  severity: "warning",
+  summary: "The agent keeps refusing or delaying requests or connections, because they exceed a limit.",
+  remedy: "Reduce the load from the clients, or raise the limit that the cause names.",
+  expiresAfter: 30_000,
+};

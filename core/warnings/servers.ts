@@ -1,0 +1,59 @@
+/** The types of warnings about Raft, and about the work of the leader. */
+import { noLeader } from "./network.ts";
+import { diskFull, processPaused, serverCannotWrite } from "./resources.ts";
+import type { WarningType } from "./warnings.ts";
+
+export const raftSnapshotFailing: WarningType = {
+  code: "raft-snapshot-failing",
+  severity: "warning",
+  summary: "The server cannot save or install Raft snapshots, so its log grows or it cannot catch up.",
+  remedy: "Fix the error that the cause names. Check that raft/snapshots in the data directory is writable and has room.",
+  // Attempts are 30 s apart, and each may take minutes.
+  expiresAfter: 300_000,
+  causedBy: [serverCannotWrite, diskFull],
+};
+
+export const serverBehind: WarningType = {
+  code: "server-behind",
+  severity: "critical",
+  summary: "The server is far behind the leader, so it answers only stale reads.",
+  remedy: "Check its disk, and its network link to the leader. A new server may only need more time for a large snapshot.",
+  causedBy: [noLeader, serverCannotWrite, processPaused],
+};
+
+export const leadershipFailing: WarningType = {
+  code: "leadership-failing",
+  severity: "critical",
+  summary: "The server was elected, but cannot begin its work as the leader.",
+  remedy: "Fix the error that the cause names. The server keeps trying.",
+  causedBy: [serverCannotWrite],
+};
+
+export const memberNotReconciled: WarningType = {
+  code: "member-not-reconciled",
+  severity: "warning",
+  summary: "The leader cannot bring a node of the catalog in line with gossip, so its address or health may be wrong.",
+  remedy: "Resolve the conflict that the cause names. Each agent needs a node name and a node ID of its own.",
+  // Gossip and the connections between servers disagree for a while when an agent is replaced.
+  delay: 30_000,
+  // Each member is compared at least once a minute, until gossip forgets it.
+  expiresAfter: 150_000,
+};
+
+export const serverOfOtherCluster: WarningType = {
+  code: "server-of-other-cluster",
+  severity: "warning",
+  summary: "A server has joined with the data of another cluster, so the leader does not add it.",
+  remedy: "Start that server with an empty data directory, and without -dev or -bootstrap.",
+  // Autopilot asks it once a second, while it is alive.
+  expiresAfter: 10_000,
+};
+
+export const replicationFailing: WarningType = {
+  code: "replication-failing",
+  severity: "warning",
+  summary: "The leader cannot replicate from the primary datacenter, so its copy is out of date.",
+  remedy: "Check that the primary datacenter is reachable, and that the replication token is set and has the permissions.",
+  // An election in the primary datacenter, and then the longest pause between two attempts.
+  delay: 30_000,
+};
