@@ -327,7 +327,7 @@ export class Agent implements AgentApi {
    */
   reload(): Promise<void> {
     const reloaded = this.#reloading.then(() => this.#reload());
-    this.#reloading = reloaded.catch((error: unknown) => this.warnings.raise(reloadFailed, messageOf(error)));
+    this.#reloading = reloaded.catch((error: unknown) => this.#onReloadFailed(error));
     return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
   }
 
@@ -337,7 +337,7 @@ export class Agent implements AgentApi {
     if (runtime.fileWatch === undefined || readConfig === undefined) return;
     const reloadIfDifferent = async (): Promise<void> => {
       const read = await readConfig().catch((error: unknown) => {
-        this.warnings.raise(reloadFailed, messageOf(error));
+        this.#onReloadFailed(error);
         throw error;
       });
       const { applied, ignored } = planReload(this.#config, read);
@@ -385,6 +385,12 @@ export class Agent implements AgentApi {
     this.hooks.notify("configReloaded", this.#config);
     this.#onReloaded(ignoredKeys);
     await this.#role.reconfigure?.();
+  }
+
+  #onReloadFailed(error: unknown): void {
+    // A syntax error may quote the file, such as a token that lacks its quotes.
+    const cause = messageOf(error).replace(/(At \d+:\d+): .*/s, "$1: invalid syntax. consul validate shows the details");
+    this.warnings.raise(reloadFailed, cause);
   }
 
   /** Called when the agent runs with its configuration files, except for `ignoredKeys`. */

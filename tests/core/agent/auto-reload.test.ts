@@ -88,7 +88,7 @@ describe("an agent with auto_reload_config", () => {
         return warnings.join("\n");
       };
       assert.equal(await warningsAfter(""), "");
-      assert.match(await warningsAfter("log_level = {"), /^reload-failed: .*more\.hcl/);
+      assert.match(await warningsAfter("encrypt = secret"), /^reload-failed: .*more\.hcl.* At 1:11: invalid syntax(?!.*secret)/);
       assert.equal(await warningsAfter(""), "");
       assert.equal(await warningsAfter("log_json = true"), "restart-required: These settings have changed: log_json");
       assert.equal(await warningsAfter(""), "");

@@ -186,7 +186,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
     await sync.pausedFor(() => local.reloadAll());
     await sync.sent(state.unsentKeys());
   };
-  return { local, state, sync, clock, disk, servers, config, node, hooks, log, stop, reload };
+  return { local, state, sync, clock, disk, servers, config, node, hooks, log, warnings: ports.warnings, stop, reload };
 }
 
 export type Agent = Awaited<ReturnType<typeof startAgent>>;
