@@ -129,7 +129,7 @@ describe("servers with small disks", () => {
     const grow = (key: number) => follower.agent.request("PUT", `/v1/kv/grown/${key}`, value);
     await waitFor(
       () => doctor(follower),
-      (report) => !report.includes("(disk)"),
+      (report) => !report.includes("(disk-"),
     );
     for (let key = 0; key < 9; key++) assert.equal((await grow(key)).status, 200);
     const refused = await grow(9);
@@ -140,7 +140,7 @@ describe("servers with small disks", () => {
     for (let count = 0; count < 80; count++) assert.equal((await grow(0)).status, 200);
     await waitFor(
       () => doctor(follower),
-      (report) => /WARNING \(disk\): The server \S+ has \d+ MiB of free disk space, and needs \d+ MiB/.test(report),
+      (report) => /WARNING \(disk-low\): .*has [\d.]+ MiB of free disk space, and needs [\d.]+ MiB/.test(report),
     );
     const state = await follower.agent.request("GET", "/v1/operator/autopilot/state");
     assert.equal(state.body.split(/"TotalBytes":\s*25165824/).length, 4);
@@ -154,7 +154,7 @@ describe("servers with small disks", () => {
     const [first] = group.servers as [Server];
     await waitFor(
       () => (disks[0] as FullDisk).fill(0).then(() => doctor(first)),
-      (report) => report.includes(`CRITICAL (disk): The server ${first.name} has`),
+      (report) => report.includes("CRITICAL (disk-full): "),
     );
   });
 });
@@ -269,10 +269,12 @@ describe("a server whose disk is full", () => {
       "/v1/operator/autopilot/health",
       ({ body }) => body.split("WriteFailure").length === 4,
     );
-    const doctor = await run(consulPath, ["doctor", `-http-addr=127.0.0.1:${first.ports.http}`]);
-    assert.doesNotMatch(doctor.stdout, /peers\.json/);
-    for (const { name, agent } of group.servers) {
-      assert.match(doctor.stdout, new RegExp(`The server ${name} cannot write`));
+    for (const { ports, agent } of group.servers) {
+      const doctor = await waitFor(
+        () => run(consulPath, ["doctor", `-http-addr=127.0.0.1:${ports.http}`]),
+        ({ stdout }) => /CRITICAL \(server-cannot-write\): .*no space left/.test(stdout),
+      );
+      assert.doesNotMatch(doctor.stdout, /peers\.json/);
       assert.doesNotMatch(agent.output, /entering candidate state/);
     }
     for (const disk of disks) await disk.clear(0);

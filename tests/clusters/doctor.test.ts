@@ -125,7 +125,11 @@ describe("consul doctor", () => {
     const target = join(temporaryFolder(), "snapshots");
     writeFileSync(target, "a file in the place of the folder");
     await restartWith(target);
-    await finds(first, [token], /WARNING \(backup\): Scheduled snapshots are failing. None has succeeded/);
+    const failing = /WARNING \(scheduled-snapshots-failing\): .*None has succeeded/;
+    await waitFor(
+      () => Promise.all(servers.map((server) => server.consul(["doctor", token]))),
+      (runs) => runs.some(({ stdout }) => failing.test(stdout)),
+    );
     await restartWith(temporaryFolder());
     assert.equal((await finds(first, [token], /^No problems found/m)).code, 0);
     assert.equal((await finds(first, [], /WARNING \(token\): The token may not read .*\/v1\/agent\/self/)).code, 2);
@@ -291,7 +295,7 @@ describe("consul doctor", () => {
     const agent = await start(test, { args: ["-dev", "-log-level=info"], env: { CONSUL_MEMORY_MIB: "200" } });
     for (let key = 0; (await agent.request("PUT", `/v1/kv/k${key}`, "x".repeat(400_000))).status === 200; key++)
       assert.ok(key < 1000);
-    await finds(agent, [insecure], /\(memory\): The server's data takes \d+ of \d+ MiB/);
+    await finds(agent, [insecure], /\(memory-(full|low)\): .*Its data takes [\d.]+ MiB of the [\d.]+ MiB/);
   });
 
   it("`consul doctor` works against Consul 1.8.7, and reports mixed releases", withConsul, async (test) => {
