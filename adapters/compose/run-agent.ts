@@ -27,6 +27,8 @@ import type { LogLevel, Runtime } from "../../core/ports/mod.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningRelay } from "../../core/warnings/relay.ts";
+import { logOutputFailing } from "../../core/warnings/resources.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { LogFile } from "../shared/log-file.ts";
 import type { RootLogger } from "../shared/logger.ts";
@@ -40,8 +42,6 @@ import { type Feature, refuseUnsupportedServices, requireConfiguredFeatures, wit
 import { openAgent } from "./open-agent.ts";
 import { SystemdNotifier } from "./service-state.ts";
 import type { AgentPlugin, PreparedPlugins } from "./user-plugins.ts";
-import { logOutputFailing } from "../../core/warnings/resources.ts";
-import type { WarningRelay } from "../../core/warnings/relay.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
@@ -329,7 +329,10 @@ function withSyslog(files: LogFiles, setSyslogLevel: (level: LogLevel) => void):
  * Adds the configured log file, which receives every line too. Rejects with `config-invalid` if it
  * cannot be written for another reason than a disk that is full, read-only or broken.
  */
-async function openLogFile(config: AgentConfig, { host, logger, clock, warnings }: RunAgentOptions["runtime"]): Promise<LogFiles> {
+async function openLogFile(
+  config: AgentConfig,
+  { host, logger, clock, warnings }: RunAgentOptions["runtime"],
+): Promise<LogFiles> {
   if (config.logFile === "") return { setLevel: () => {}, flushed: async () => {} };
   const file = new LogFile({
     path: config.logFile,

@@ -12,6 +12,7 @@ import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { SocketIoBatcher } from "../shared/batches.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
@@ -26,7 +27,6 @@ import { type Listener, type OpenListener, openListener } from "./listener.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 import { keepAliveDelay } from "./streams.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 /**
  * Most time from the first byte of a request to the end of its head. This limits how long a client

@@ -3,11 +3,11 @@ import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { resourcesExhausted } from "../../core/warnings/resources.ts";
+import { noWarnings, type WarningSink } from "../../core/warnings/warnings.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
 import { isGranted } from "./permissions.ts";
-import { noWarnings, type WarningSink } from "../../core/warnings/warnings.ts";
-import { resourcesExhausted } from "../../core/warnings/resources.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 

@@ -26,6 +26,7 @@ import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel, LogMonitor } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { WarningRelay } from "../../core/warnings/relay.ts";
 import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
@@ -49,7 +50,6 @@ import { ExhaustionRetrier } from "./resource-exhaustion.ts";
 import { SocketStream } from "./socket-stream.ts";
 import { connectSocket, createStreams } from "./streams.ts";
 import { createTls } from "./tls.ts";
-import { WarningRelay } from "../../core/warnings/relay.ts";
 
 /** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
 const bindTimeout: Millis = 1_000;

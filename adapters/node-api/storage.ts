@@ -15,6 +15,7 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import { directoryInUseCause, type Storage } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { checkAndStampDataFormat, dataFormatFile } from "../shared/data-format.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { memoryStorage } from "../shared/memory.ts";
@@ -35,7 +36,6 @@ import {
 import { NodeFileStore } from "./files.ts";
 import { errnoOf } from "./go-errors.ts";
 import { ExhaustionRetrier } from "./resource-exhaustion.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 export interface OpenStorageOptions {
   /** Created if it is missing. Undefined: everything is kept in memory. */

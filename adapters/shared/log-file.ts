@@ -19,8 +19,8 @@ import type { Host } from "../../core/ports/host.ts";
 import { utf8 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { logOutputFailing } from "../../core/warnings/resources.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 export interface LogFileOptions {
   /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */

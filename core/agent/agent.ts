@@ -52,12 +52,14 @@ import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
+import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
 import { Events } from "./events/events.ts";
+import { withWriteWarnings } from "./file-warnings.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
@@ -69,6 +71,7 @@ import { discoveryStats } from "./members/discovery.ts";
 import { ConfiguredJoins } from "./members/retry-join.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import type { NetworkComponents } from "./network.ts";
+import { PauseDetector } from "./pause-detector.ts";
 import { Readiness } from "./readiness.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
@@ -76,9 +79,6 @@ import type { createServer } from "./server/server.ts";
 import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
 import { WarningReporter } from "./warning-reporter.ts";
-import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
-import { withWriteWarnings } from "./file-warnings.ts";
-import { PauseDetector } from "./pause-detector.ts";
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -201,7 +201,9 @@ export class Agent implements AgentApi {
     this.keyring = keyring;
 
     const persisted =
-      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger, warnings });
+      config.dataDir === undefined
+        ? undefined
+        : createLocalPersistence({ files: storage.files, crypto, clock, logger, warnings });
     if (config.enableCentralServiceConfig)
       this.#central = new CentralConfig({ clock, logger, warnings, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
@@ -361,8 +363,7 @@ export class Agent implements AgentApi {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
       ignoredKeys = plan.ignored.map(keyOfField);
-      for (const key of ignoredKeys)
-        this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      for (const key of ignoredKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {

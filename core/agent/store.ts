@@ -27,9 +27,9 @@ import { RefusalLog } from "../limits/refusal-log.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Logger, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import type { Reboot } from "./local/reboot.ts";
 import type { RequestAdmission } from "./role.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
 
 export interface AgentStoreOptions {
   /** The store of the server or client role. */

@@ -19,9 +19,9 @@ import { withTimeout } from "../time/with-timeout.ts";
 import { type Cancel, cancelledError, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, hasErrorCode } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { memoryRemedy, memoryShareBytes, unlimitedMemory } from "./memory-shares.ts";
 import { RefusalLog } from "./refusal-log.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
 
 /** A response up to this size arrives in one frame. It is not counted, and never waits. */
 const uncountedBytesMax = 32 * 1024;

@@ -21,6 +21,8 @@ import type { Logger, Metrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, assert, type ErrorCode, messageOf, unreachable } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import {
   type Configuration,
   entryCommand,
@@ -43,8 +45,6 @@ import { isSnapshotDueOnSmallDisk, type SmallDisk, uncoveredBytesOf } from "./sn
 import { addressOf, type RaftStatus, statusOf } from "./status.ts";
 import type { AppliedProposal } from "./waiters.ts";
 import { WriteFailureBackoff } from "./write-failures.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
-import { raftSnapshotFailing } from "../warnings/servers.ts";
 
 /**
  * The state machine is given at most so many entries at once. When it has worked for

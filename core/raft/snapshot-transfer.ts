@@ -26,6 +26,8 @@ import type { Logger } from "../ports/telemetry.ts";
 import { type Bytes, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { decodeConfiguration } from "./membership.ts";
 import {
   type RaftInput,
@@ -36,8 +38,6 @@ import {
   snapshotPoint,
 } from "./messages.ts";
 import type { RaftMachine } from "./raft.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
-import { raftSnapshotFailing } from "../warnings/servers.ts";
 
 /** The maximum number of bytes in one chunk. */
 const chunkBytesMax = 256 * 1024;

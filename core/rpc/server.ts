@@ -35,12 +35,12 @@ import type { Bytes } from "../types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
 import { StreamedBody } from "./streamed-body.ts";
 import type { AcceptedConnection, TlsAcceptor } from "./tls-acceptor.ts";
 import { YamuxSession } from "./yamux.ts";
-import type { WarningSink } from "../warnings/warnings.ts";
 
 /**
  * Answers calls of one method. The caller receives the text of an error that the handler throws.

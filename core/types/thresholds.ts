@@ -23,6 +23,9 @@ export const autoEncryptWarningWindow: Millis = 6 * hour;
 const snapshotAgeMax = { intervals: 2, graceSeconds: 60 } as const;
 
 /** Whether the last scheduled snapshot is older than its schedule explains. */
-export function isSnapshotOverdue({ ageSeconds, intervalSeconds }: Readonly<Record<"ageSeconds" | "intervalSeconds", number>>): boolean {
+export function isSnapshotOverdue({
+  ageSeconds,
+  intervalSeconds,
+}: Readonly<Record<"ageSeconds" | "intervalSeconds", number>>): boolean {
   return ageSeconds > snapshotAgeMax.intervals * intervalSeconds + snapshotAgeMax.graceSeconds;
 }

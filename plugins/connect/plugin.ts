@@ -33,6 +33,7 @@ import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaLeaderRoutine } from "./ca/leader.ts";
 import { CaProvider } from "./ca/provider.ts";
+import { RootExpiryMonitor } from "./ca/root-expiry.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
 import { configEntryLeaderRoutine, intentionReplicationRoutine } from "./config-entries.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
@@ -41,7 +42,6 @@ import { caRoutes } from "./routes/ca.ts";
 import { configEntryRoutes } from "./routes/config.ts";
 import { discoveryChainRoutes } from "./routes/discovery-chain.ts";
 import { intentionRoutes } from "./routes/intentions.ts";
-import { RootExpiryMonitor } from "./ca/root-expiry.ts";
 
 export interface ConnectApi {
   readonly ca: CaApi;

@@ -17,6 +17,7 @@
  *   - Names that do not exist leave nothing in the store.
  */
 
+import type { AgentApi } from "../../core/api/agent.ts";
 import type { ListenAddress } from "../../core/config/config.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { type InternalContext, type InternalPlugin, type Lifecycle, queryExecutors } from "../../core/plugin/plugin.ts";
@@ -26,10 +27,9 @@ import { dnsZones } from "./extension.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
+import { settingsOf } from "./settings.ts";
 import { TcpConnections } from "./tcp.ts";
 import { recursorInvalid } from "./warnings.ts";
-import { settingsOf } from "./settings.ts";
-import type { AgentApi } from "../../core/api/agent.ts";
 
 /**
  * The system chooses a free UDP port for port 0, but the same TCP port may be taken. This is how

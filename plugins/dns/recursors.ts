@@ -12,11 +12,11 @@ import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { type DnsQuery, decodeUpstream, questionText } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { QuerySender } from "./size.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { recursorFailing } from "./warnings.ts";
 
 /**

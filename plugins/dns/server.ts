@@ -8,6 +8,7 @@ import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";
@@ -19,7 +20,6 @@ import type { Recursors } from "./recursors.ts";
 import { type Settings, settingsFor, settingsOf } from "./settings.ts";
 import { answersMax, encodeReplyToFit, type QuerySender, type Transport, truncateRecursorReply } from "./size.ts";
 import { withStaleExtendedError, withStaleTtl } from "./stale.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 const flagAuthoritative = 0x0400;
 const flagRecursionAvailable = 0x0080;

@@ -64,7 +64,11 @@ export class TcpConnections {
     const client = stream.remote.host;
     const refuse = (): void => {
       this.#service.metrics.counter("dns.connections_refused").add(1);
-      this.#refusals.log(`Closing DNS connections, because too many are open. ${descriptorsRemedy}`, { client }, "file descriptors");
+      this.#refusals.log(
+        `Closing DNS connections, because too many are open. ${descriptorsRemedy}`,
+        { client },
+        "file descriptors",
+      );
       stream.abort(new AgentError("closed", { message: "Too many DNS connections" }));
     };
     const leave = this.#unauthenticated.take(client, refuse);

@@ -7,7 +7,7 @@
  * catalog, so a tenant cannot prevent it by halting the sync or filling the queue.
  */
 import { foldCase, type ServerContext } from "../../core/agent/extension.ts";
-import type { Millis, Query, Steps, TxnOp } from "../../core/plugin/mod.ts";
+import type { Millis, Query, Steps, TxnOp, WarningSink } from "../../core/plugin/mod.ts";
 import { AgentError, abortWith, CancelSource, cancelledError, inTurns, messageOf, pause } from "../../core/plugin/mod.ts";
 import { Informer, type InformerContext } from "./informer.ts";
 import { isShared, validateName } from "./names.ts";
@@ -17,7 +17,6 @@ import type { Diff, Instance, Writes } from "./rows.ts";
 import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Settings } from "./settings.ts";
 import { serviceNotSynced, syncFailing } from "./warnings.ts";
-import type { WarningSink } from "../../core/plugin/mod.ts";
 
 /** All Services are compared this often, because others change the catalog, too. */
 const resyncInterval: Millis = 10_000;

@@ -63,7 +63,16 @@ function setUpServer(context: Context, server: ServerContext): Lifecycle {
     settings &&
     import("./schedule.ts").then(
       ({ Schedule }) =>
-        new Schedule({ settings, server, runtime, logger, warnings, datacenter, last, open: () => openTarget(context, settings) }),
+        new Schedule({
+          settings,
+          server,
+          runtime,
+          logger,
+          warnings,
+          datacenter,
+          last,
+          open: () => openTarget(context, settings),
+        }),
     );
   // `start` reports a failure, but is called only after the server has started.
   schedule?.catch(() => {});

@@ -128,7 +128,8 @@ export class Schedule {
       warnings.clear(scheduledSnapshotsFailing);
       return;
     }
-    const last = ageSeconds === undefined ? "None has succeeded" : `The last good one is ${formatDuration(ageSeconds * 1000)} old`;
+    const last =
+      ageSeconds === undefined ? "None has succeeded" : `The last good one is ${formatDuration(ageSeconds * 1000)} old`;
     const current = this.#error === "" ? "The next one is overdue" : `The last attempt failed: ${this.#error}`;
     warnings.raise(scheduledSnapshotsFailing, `${last}. ${current}`);
   }

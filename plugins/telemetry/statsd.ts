@@ -1,4 +1,6 @@
 /** Sends metrics to statsd or DogStatsD, over UDP. */
+
+import type { WarningSink } from "../../core/plugin/mod.ts";
 import {
   type Address,
   type Clock,
@@ -13,7 +15,6 @@ import {
   type Timer,
 } from "../../core/plugin/mod.ts";
 import { dogStatsdLine, LineBatch, statsdLine } from "./lines.ts";
-import type { WarningSink } from "../../core/plugin/mod.ts";
 import { metricsSinkFailing } from "./warnings.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */

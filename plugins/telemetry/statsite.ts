@@ -1,4 +1,6 @@
 /** Sends metrics to statsite: the lines of statsd, over a TCP connection that is kept open. */
+
+import type { WarningSink } from "../../core/plugin/mod.ts";
 import {
   type Address,
   type ByteStream,
@@ -15,7 +17,6 @@ import {
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { LineBatch, statsdLine } from "./lines.ts";
-import type { WarningSink } from "../../core/plugin/mod.ts";
 import { metricsSinkFailing } from "./warnings.ts";
 
 const connectTimeout: Millis = 10_000;

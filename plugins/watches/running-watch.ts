@@ -6,12 +6,12 @@ import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import type { InProcessHttpApi } from "../http/internal.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { type HandlerDependencies, runHandler } from "./handlers.ts";
-import { type WatchResponse, watchUpdates } from "./watch.ts";
 import { watchFailing, watchHandlerFailed } from "./warnings.ts";
-import type { WarningSink } from "../../core/warnings/warnings.ts";
+import { type WatchResponse, watchUpdates } from "./watch.ts";
 
 export interface RunningWatchOptions {
   readonly definition: WatchDefinition;

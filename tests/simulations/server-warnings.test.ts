@@ -60,7 +60,10 @@ scenario("a rolling restart of servers and a client agent lists no warning at an
   }
   await sleep(scene.world, 120 * second);
   const lines = [...scene.logs.values()].flat();
-  assert.deepEqual(lines.filter((line) => line.includes(" remedy=")), []);
+  assert.deepEqual(
+    lines.filter((line) => line.includes(" remedy=")),
+    [],
+  );
 });
 
 scenario("disk-low and then disk-full are listed while another program fills a server's disk", async (scene) => {
@@ -153,7 +156,11 @@ for (const end of ["succeeds", "loses the leadership"])
   scenario(`leadership-failing is listed until the leader ${end}`, async (scene) => {
     let isBroken = true;
     const initialize = async () => assert.ok(!isBroken, "the records are broken");
-    const plugin: InternalPlugin = { kind: "internal", name: "broken", setup: ({ extend }) => extend(leaderRoutines, { initialize }) };
+    const plugin: InternalPlugin = {
+      kind: "internal",
+      name: "broken",
+      setup: ({ extend }) => extend(leaderRoutines, { initialize }),
+    };
     const { agent } = await scene.single({}, { plugins: [plugin] });
     assert.equal(await scene.untilListed(agent, ["leadership-failing"]), "the records are broken");
     if (end === "succeeds") isBroken = false;
@@ -166,7 +173,13 @@ scenario("member-not-reconciled is listed while a member has the name of an exte
   await agent.store.write({ ...registration("c1"), id: "11111111-2222-3333-4444-555555555555" });
   const client = await scene.start(scene.host(), "c1", { server: false, limits: { rpc_rate: 0.001, rpc_max_burst: 1 } });
   assert.match(await scene.untilListed(agent, ["member-not-reconciled"]), /c1 is skipped: .*external node/);
-  await agent.store.write({ kind: "deregister", node: client.agent.config.nodeName, serviceId: undefined, checkId: undefined, now: 0 });
+  await agent.store.write({
+    kind: "deregister",
+    node: client.agent.config.nodeName,
+    serviceId: undefined,
+    checkId: undefined,
+    now: 0,
+  });
   await sleep(scene.world, 2 * second);
   assert.deepEqual(codesOf(agent), []);
 });
@@ -227,13 +240,19 @@ scenario("plugin-errors is listed while a plugin keeps throwing errors, but not 
   const { agent } = await scene.single({}, { plugins: [{ kind: "internal", name: "sync", setup() {}, status }] });
   await sleep(scene.world, 60 * second);
   assert.deepEqual(codesOf(agent), []);
-  assert.equal(await scene.untilListed(agent, ["plugin-errors"], () => errorCount++), 'The plugin "sync" failed in a task: timeout');
+  assert.equal(
+    await scene.untilListed(agent, ["plugin-errors"], () => errorCount++),
+    'The plugin "sync" failed in a task: timeout',
+  );
   await scene.untilListed(agent, []);
 });
 
 scenario("metrics-sink-failing is listed until statsite accepts a connection", async (scene) => {
   const collector = scene.host();
-  const { agent } = await scene.single({ telemetry: { statsite_address: `${collector.address}:8125` } }, { plugins: [telemetryPlugin] });
+  const { agent } = await scene.single(
+    { telemetry: { statsite_address: `${collector.address}:8125` } },
+    { plugins: [telemetryPlugin] },
+  );
   assert.match(await scene.untilListed(agent, ["metrics-sink-failing"]), /Cannot send to statsite at .*:8125/);
   await collector.runtime.streams.listen({ host: collector.address, port: 8125 }, () => {});
   await scene.untilListed(agent, []);

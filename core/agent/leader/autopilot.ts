@@ -26,11 +26,11 @@ import { majority } from "../../raft/quorum.ts";
 import { validateRaftConfiguration } from "../../raft/recovery.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
+import { serverOfOtherCluster } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { serverOfOtherCluster } from "../../warnings/servers.ts";
 
 /** The settings that have an effect. */
 type CareSettings = Omit<AutopilotSettings, "redundancyZoneTag" | "disableUpgradeMigration" | "upgradeVersionTag">;

@@ -28,6 +28,8 @@ import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
+import { leadershipFailing } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
@@ -37,8 +39,6 @@ import { LockDelayTimers } from "./lock-delays.ts";
 import { Reconciliation, type ReconciliationOptions } from "./reconcile.ts";
 import type { SessionExpiry } from "./sessions.ts";
 import { TombstoneGc } from "./tombstones.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { leadershipFailing } from "../../warnings/servers.ts";
 
 /** The delay after a failed attempt to establish leadership. */
 const establishAgain: Millis = 5000;

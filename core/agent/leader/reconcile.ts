@@ -31,13 +31,13 @@ import { omit } from "../../schema/table.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { foldCase, sameName } from "../../types/names.ts";
+import { memberNotReconciled } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember, startTag } from "../members/tags.ts";
 import { isSameHost, type NodeIdentityGuard } from "./identities.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { memberNotReconciled } from "../../warnings/servers.ts";
 
 const interval: Millis = 60_000;
 /** The time to the next pass if gossip did not know all nodes. They have this long to come back. */

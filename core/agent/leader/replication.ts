@@ -21,9 +21,9 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import type { LeaderRaft } from "./leader-raft.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 import { replicationFailing } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */
 export type PrimaryReadOptions = Required<Omit<ReadOptions, "maxStale">>;

@@ -24,11 +24,11 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { deepEqual } from "../../types/same.ts";
+import { serviceDefaultsUnavailable } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { PersistedServiceDefaults } from "./file-formats.ts";
 import type { LocalState, ServiceDefaultsMerger } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { serviceDefaultsUnavailable } from "../../warnings/configuration.ts";
 
 /** A registration waits this long for its defaults. Later ones are merged when they arrive. */
 const firstResultWaitMax: Millis = 2000;

@@ -16,6 +16,8 @@ import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis } from "../../types/ids.ts";
 import { isObject, type Json, type JsonObject } from "../../types/json.ts";
+import { registrationNotLoaded } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import {
   checkFileJson,
   type PersistedItem,
@@ -29,8 +31,6 @@ import {
   serviceFileJson,
   ttlStateFileJson,
 } from "./file-formats.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { registrationNotLoaded } from "../../warnings/configuration.ts";
 
 export interface LocalPersistence {
   defaults(): Promise<readonly PersistedServiceDefaults[]>;

@@ -29,8 +29,8 @@ import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 import { rebootCleanupFailing } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 const fileName = "boot-id";
 const gossipFileName = "serf/local.snapshot";

@@ -38,6 +38,8 @@ import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import { NameMap, sameName } from "../../types/names.ts";
+import { checkCannotRun } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
 import type { PluginCheckTypes } from "../checks/plugin-types.ts";
@@ -57,8 +59,6 @@ import { checkKey, type LocalState, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
 import { redactDefinition, redactUrls } from "./shown-definition.ts";
 import { TtlStateWriter } from "./ttl-states.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
-import { checkCannotRun } from "../../warnings/configuration.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
 const polledOutputBytesMax = 512;

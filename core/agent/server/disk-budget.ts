@@ -31,9 +31,9 @@ import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { diskState } from "../../types/thresholds.ts";
-import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 import { diskFull, diskLow } from "../../warnings/resources.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 
 const mebibyte = 1024 * 1024;
 /** With a share of this size, and of that of a snapshot, Raft's usual limits are the lower ones. */

@@ -25,11 +25,11 @@ import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 
 export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "store" | "lag" | "aclStore"> {
   readonly tls: AgentTls;

@@ -20,9 +20,9 @@ import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { memoryUsageThresholds } from "../../types/thresholds.ts";
-import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 import { memoryFull, memoryLow } from "../../warnings/resources.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
+import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** Garbage is collected at this share of the budget, because some engines know no limit. */

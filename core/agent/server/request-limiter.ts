@@ -18,8 +18,8 @@ import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-l
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
 import { limitReached } from "../../warnings/resources.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 type OperationType = "read" | "write";
 

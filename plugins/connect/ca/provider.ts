@@ -14,6 +14,7 @@ import {
   type ServerContext,
   topics,
 } from "../../../core/agent/internal.ts";
+import type { WarningSink } from "../../../core/plugin/mod.ts";
 import {
   type AgentConfig,
   AgentError,
@@ -27,9 +28,8 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
-import type { WarningSink } from "../../../core/plugin/mod.ts";
 import { meshCaFailing } from "../warnings.ts";
+import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */
 const attemptsMax = 4;

@@ -45,7 +45,8 @@ export class RootExpiryMonitor implements LeaderRoutine {
     const date = new Date(root.notAfter).toISOString();
     if (left <= 0) warnings.raise(meshRootExpired, `The root "${root.name}" expired at ${date}`);
     else warnings.clear(meshRootExpired);
-    if (left > 0 && left <= certExpiryWarningWindow) warnings.raise(meshRootExpiring, `The root "${root.name}" expires at ${date}`);
+    if (left > 0 && left <= certExpiryWarningWindow)
+      warnings.raise(meshRootExpiring, `The root "${root.name}" expires at ${date}`);
     else warnings.clear(meshRootExpiring);
     this.#timer = clock.after(checkInterval, () => this.#check());
   }

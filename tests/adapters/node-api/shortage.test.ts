@@ -9,10 +9,10 @@ import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustio
 import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { collect, entry, stream } from "../../../adapters/storage/test-data.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
+import { Warnings } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
-import { Warnings } from "../../../core/warnings/warnings.ts";
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: planted`), { code });
 

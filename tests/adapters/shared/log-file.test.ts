@@ -2,8 +2,8 @@ import { LogFile, type LogFileOptions, waitingCharactersMax } from "../../../ada
 import { text } from "../../../core/types/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
 
 interface Scene {
   readonly file: LogFile;

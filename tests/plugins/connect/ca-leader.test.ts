@@ -8,13 +8,13 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { Ca } from "../../../plugins/connect/ca/ca.ts";
 import { CaLeaderRoutine } from "../../../plugins/connect/ca/leader.ts";
 import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
+import { RootExpiryMonitor } from "../../../plugins/connect/ca/root-expiry.ts";
 import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
 import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { waitFor } from "../../support/wait-limit.ts";
-import { RaisedWarnings } from "../../support/raised-warnings.ts";
-import { RootExpiryMonitor } from "../../../plugins/connect/ca/root-expiry.ts";
 
 const hour = 3_600_000;
 const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };

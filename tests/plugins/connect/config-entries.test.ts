@@ -10,9 +10,9 @@ import { Fixture } from "../../core/agent/acl/fixture.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { putDefaults } from "../../support/routing-records.ts";
 import { settle } from "../../support/virtual-clock.ts";
-import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 describe("config entries at a client agent", () => {
   let cluster: ClusterHandle;

@@ -10,8 +10,8 @@ import { connectOf } from "../../support/connect.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
-import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const hour = 3_600_000;
 

@@ -1,6 +1,7 @@
 /** The DNS plugin on a network in memory: listening, TCP connections and recursors. */
 import dnsPacket from "dns-packet";
 import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
+import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { InternalContext, Lifecycle } from "../../../core/plugin/plugin.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
@@ -11,7 +12,6 @@ import { constantRandom, settle, VirtualClock } from "../../support/virtual-cloc
 import { fakeAgent, nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { FakeDatagrams, FakeStream, FakeStreams } from "./fake-network.ts";
 import { encodeQuery, printReply, Telemetry } from "./script.ts";
-import { createHooks } from "../../../core/plugin/hooks.ts";
 
 const client = { host: "127.0.0.1", port: 5000 };
 const recursor = { host: "9.9.9.9", port: 53 };

@@ -8,10 +8,10 @@ import type { InformerContext } from "../../../plugins/kubernetes-sync/informer.
 import { parseSettings } from "../../../plugins/kubernetes-sync/settings.ts";
 import { Sync } from "../../../plugins/kubernetes-sync/sync.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { service, slice } from "./objects.ts";
-import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 /** Each call of `lead` starts a new leadership, for which the API server has no objects. */
 function setUp() {

@@ -4,9 +4,9 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { StatsdSink } from "../../../plugins/telemetry/statsd.ts";
 import { StatsiteSink } from "../../../plugins/telemetry/statsite.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
-import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const to = { host: "192.0.2.1", port: 8125 };
 const logger = { log: () => {}, enabled: () => false, child: () => logger };

@@ -11,8 +11,8 @@ import { inProcessHttpApiPoint } from "../../../plugins/http/internal.ts";
 import { scriptHandlerTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 /**
  * An agent with the plugin and a key "a" that the test changes. It records the programs, HTTP

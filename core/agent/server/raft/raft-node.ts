@@ -38,13 +38,13 @@ import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { type Bytes, text } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
+import type { WarningSink } from "../../../warnings/warnings.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
 import { ElectionGuard, type ElectionGuardOptions } from "./election-guard.ts";
 import { ElectionLog } from "./election-log.ts";
 import { encodeCommand, type StateMachine } from "./fsm.ts";
 import { persistLogConflict, recoverRaftConfiguration } from "./recovery.ts";
 import { versionRejectReason } from "./version-check.ts";
-import type { WarningSink } from "../../../warnings/warnings.ts";
 
 /** Consul's default for `raft_snapshot_interval`. */
 const snapshotInterval: Millis = 30_000;

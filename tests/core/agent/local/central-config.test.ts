@@ -7,9 +7,9 @@ import { serviceDefinition } from "../../../../core/config/definitions/defaults.
 import { utf8 } from "../../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../../core/types/json.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { isSettled, loggerInto, service, startAgent } from "./fixture.ts";
-import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 /** An agent with the proxy "p", whose servers speak only at `respond`. */
 async function agentOn(disk = new Map<string, Uint8Array>()) {

@@ -17,10 +17,10 @@ import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/telemetry.ts";
 import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noPluginTypes } from "../checks/script.ts";
-import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 const crypto = createCrypto();
 export const hour = 3_600_000;

@@ -3,10 +3,10 @@ import type { NewSession } from "../../../../core/catalog/model/commands.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { noLeader } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { checkFields, sessionFields } from "../../../support/registration.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { createDisk, denied, isSettled, loggerInto, ownNode, Servers } from "./fixture.ts";
-import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 
 const bound = sessionFields(1, { name: "bound", nodeChecks: ["disk", "serfHealth"] });
 const free = sessionFields(2, { name: "free", nodeChecks: ["disk"] });

@@ -95,7 +95,9 @@ describe("a restart", () => {
     });
 
   it("a check in a file whose plugin is missing raises check-cannot-run until a reload removes it", async () => {
-    const { local, config, warnings } = await startAgent({ checks: [{ ...ttlCheck("r"), ttl: 0, interval: 1000, type: "redis" }] });
+    const { local, config, warnings } = await startAgent({
+      checks: [{ ...ttlCheck("r"), ttl: 0, interval: 1000, type: "redis" }],
+    });
     assert.match(warnings.causes, /^The check "r" is critical: No plugin of this agent provides/);
     Object.assign(config, { checks: [] });
     await local.reloadAll();
