@@ -16,8 +16,10 @@ export const raftSnapshotFailing: WarningType = {
 export const serverBehind: WarningType = {
   code: "server-behind",
   severity: "critical",
-  summary: "The server is far behind the leader, so it answers only stale reads.",
+  summary: "The server is far behind the leader, so reads at it are slow or fail, unless they allow stale data.",
   remedy: "Check its disk, and its network link to the leader. A new server may only need more time for a large snapshot.",
+  // It is raised while a leader is known, and a congested link loses the leader now and then.
+  expiresAfter: 15_000,
   causedBy: [noLeader, serverCannotWrite, processPaused],
 };
 

@@ -94,7 +94,7 @@ scenario("memory-low and then memory-full are listed from 70 % and 85 % of a ser
   await scene.untilListed(agent, []);
 });
 
-scenario("server-cannot-write is listed while a follower's disk refuses writes, and hides its other files", async (scene) => {
+scenario("server-cannot-write is listed while a follower's disk refuses writes", async (scene) => {
   const [leader, { host, agent }] = await scene.found();
   const write = () => put(leader.agent, "a", "x".repeat(8192));
   host.disk.full = true;
@@ -259,10 +259,10 @@ scenario("metrics-sink-failing is listed until statsite accepts a connection", a
 });
 
 scenario("replication-failing is listed until a secondary datacenter reaches the primary", async (scene) => {
-  const ports = { serf_wan: 8302 };
-  const secondary = await scene.single({ ports, datacenter: "dc2", primary_datacenter: "dc1" }, { plugins: [connectPlugin] });
+  const common = { ports: { serf_wan: 8302 }, connect: { enabled: false } };
+  const secondary = await scene.single({ ...common, datacenter: "dc2", primary_datacenter: "dc1" }, { plugins: [connectPlugin] });
   const causes = await scene.untilListed(secondary.agent, ["replication-failing", "replication-failing"]);
   assert.match(causes, /Config entry replication fails: No path to datacenter/);
-  await scene.single({ ports, retry_join_wan: [secondary.host.address] }, { plugins: [connectPlugin] });
+  await scene.single({ ...common, retry_join_wan: [secondary.host.address] }, { plugins: [connectPlugin] });
   await scene.untilListed(secondary.agent, []);
 });

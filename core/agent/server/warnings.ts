@@ -6,8 +6,8 @@ import type { LagMonitor } from "./lag.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 interface RaftState {
-  readonly raft: Pick<RaftNode, "cannotWrite" | "diskFailure" | "appliedIndex">;
-  readonly lag: Pick<LagMonitor, "isBehindLeader" | "lastContact">;
+  readonly raft: Pick<RaftNode, "cannotWrite" | "diskFailure" | "appliedIndex" | "leader">;
+  readonly lag: Pick<LagMonitor, "isBehind" | "lastContact">;
 }
 
 /** Call this once a second. */
@@ -16,8 +16,9 @@ export function updateRaftWarnings(warnings: WarningSink, { raft, lag }: RaftSta
   if (diskFailure === undefined) warnings.clear(serverCannotWrite);
   else warnings.raise(serverCannotWrite, diskFailure);
 
-  if (lag.isBehindLeader) {
+  if (!lag.isBehind) warnings.clear(serverBehind);
+  else if (raft.leader() !== undefined) {
     const seconds = Math.round(lag.lastContact() / 1000);
     warnings.raise(serverBehind, `Its state is ${seconds} s old, and ends at the Raft index ${raft.appliedIndex}`);
-  } else warnings.clear(serverBehind);
+  }
 }
