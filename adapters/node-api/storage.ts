@@ -15,6 +15,7 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import { directoryInUseCause, type Storage } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { checkAndStampDataFormat, dataFormatFile } from "../shared/data-format.ts";
 import { isDiskFailure } from "../shared/directory.ts";
 import { memoryStorage } from "../shared/memory.ts";
@@ -42,6 +43,7 @@ export interface OpenStorageOptions {
   readonly clock: Clock;
   readonly crypto: Crypto;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   /** Default: node:fs. */
   readonly fileSystem?: FileSystem;
 }
@@ -52,10 +54,10 @@ export interface OpenStorageOptions {
  * is read-only, is opened without it. Each write then tries to take the lock first.
  */
 export async function openStorage(options: OpenStorageOptions): Promise<Storage> {
-  const { dataDirectory, clock, crypto, logger } = options;
+  const { dataDirectory, clock, crypto, logger, warnings } = options;
   if (dataDirectory === undefined) return memoryStorage();
   const root = resolve(dataDirectory);
-  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ExhaustionRetrier(clock, logger));
+  const unguarded = retryingFileSystem(options.fileSystem ?? nodeFileSystem, new ExhaustionRetrier(clock, logger, warnings));
   const lock = new DirectoryClaim(root, unguarded, options);
   try {
     let fileSystem = unguarded;

@@ -53,6 +53,7 @@ import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
+import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
 import { WarningGroup } from "../warnings/group.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
@@ -61,6 +62,7 @@ import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
 import { ClusterWarnings } from "./cluster-warnings/cluster-warnings.ts";
 import { Events } from "./events/events.ts";
+import { withWriteWarnings } from "./file-warnings.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
@@ -72,6 +74,7 @@ import { discoveryStats } from "./members/discovery.ts";
 import { ConfiguredJoins } from "./members/retry-join.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import type { NetworkComponents } from "./network.ts";
+import { PauseDetector } from "./pause-detector.ts";
 import { Readiness } from "./readiness.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
@@ -149,26 +152,31 @@ export class Agent implements AgentApi {
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   readonly #warningReporter: WarningReporter;
+  readonly #pauses: PauseDetector;
   #config: AgentConfig;
   #reloading: Promise<void> = Promise.resolve();
   #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
+  #unfollowRuntimeWarnings: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
   #onTokenSet: (() => void) | undefined;
   #left = false;
 
   constructor(dependencies: AgentDependencies) {
-    const { runtime, storage, config, nodeId, plugins } = dependencies;
+    const { runtime, config, nodeId, plugins } = dependencies;
     const { clock, crypto, random, metrics, host } = runtime;
+    const warnings = new Warnings(clock);
+    const storage = withWriteWarnings(dependencies.storage, warnings);
     const logger = runtime.logger.child("agent");
     const tokens = this.#createTokens(storage, logger);
     const state = new LocalState(clock);
     this.tokens = tokens;
-    this.#dependencies = dependencies;
+    this.#dependencies = { ...dependencies, storage };
     this.#config = config;
     this.#logger = logger;
     this.#localState = state;
-    this.warnings = new Warnings(clock);
+    this.warnings = warnings;
+    this.#pauses = new PauseDetector(clock, warnings);
     this.#warningReporter = new WarningReporter({ logger, metrics });
     this.#configureMetrics([]);
     this.nodeId = nodeId;
@@ -199,9 +207,11 @@ export class Agent implements AgentApi {
     this.clusterWarnings = new ClusterWarnings({ clock, random: random.fork("warnings"), agent: this, role: this.#role });
 
     const persisted =
-      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
+      config.dataDir === undefined
+        ? undefined
+        : createLocalPersistence({ files: storage.files, crypto, clock, logger, warnings });
     if (config.enableCentralServiceConfig)
-      this.#central = new CentralConfig({ clock, logger, tokens, state, cache: this.cache, persisted });
+      this.#central = new CentralConfig({ clock, logger, warnings, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
     const node = () => this.#nodeInfo();
@@ -264,6 +274,7 @@ export class Agent implements AgentApi {
 
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
+    this.#unfollowRuntimeWarnings = this.#dependencies.runtime.warnings?.forwardTo(this.warnings);
     try {
       this.cacheBudget.caches.push(decodedServiceTags);
       this.cacheBudget.start();
@@ -326,8 +337,8 @@ export class Agent implements AgentApi {
    * the catalog.
    */
   reload(): Promise<void> {
-    const reloaded = this.#reloading.catch(() => {}).then(() => this.#reload());
-    this.#reloading = reloaded;
+    const reloaded = this.#reloading.then(() => this.#reload());
+    this.#reloading = reloaded.catch((error: unknown) => this.#onReloadFailed(error));
     return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
   }
 
@@ -336,8 +347,12 @@ export class Agent implements AgentApi {
     const { runtime, readConfig, configFiles = [] } = this.#dependencies;
     if (runtime.fileWatch === undefined || readConfig === undefined) return;
     const reloadIfDifferent = async (): Promise<void> => {
-      const { applied, ignored } = planReload(this.#config, await readConfig());
-      if (applied.length + ignored.length === 0) return;
+      const read = await readConfig().catch((error: unknown) => {
+        this.#onReloadFailed(error);
+        throw error;
+      });
+      const { applied, ignored } = planReload(this.#config, read);
+      if (applied.length + ignored.length === 0) return this.#onReloaded([]);
       this.#logger.log("info", "Configuration files have changed. Reloading configuration...");
       await this.reload();
     };
@@ -352,11 +367,12 @@ export class Agent implements AgentApi {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
+    let ignoredKeys: readonly string[] = [];
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      for (const key of plan.ignored.map(keyOfField))
-        this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      ignoredKeys = plan.ignored.map(keyOfField);
+      for (const key of ignoredKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {
@@ -377,7 +393,21 @@ export class Agent implements AgentApi {
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
+    this.#onReloaded(ignoredKeys);
     await this.#role.reconfigure?.();
+  }
+
+  #onReloadFailed(error: unknown): void {
+    // A syntax error may quote the file, such as a token that lacks its quotes.
+    const cause = messageOf(error).replace(/(At \d+:\d+): .*/s, "$1: invalid syntax. consul validate shows the details");
+    this.warnings.raise(reloadFailed, cause);
+  }
+
+  /** Called when the agent runs with its configuration files, except for `ignoredKeys`. */
+  #onReloaded(ignoredKeys: readonly string[]): void {
+    this.warnings.clear(reloadFailed);
+    if (ignoredKeys.length === 0) this.warnings.clear(restartRequired);
+    else this.warnings.raise(restartRequired, `These settings have changed: ${ignoredKeys.join(", ")}`);
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
@@ -448,6 +478,7 @@ export class Agent implements AgentApi {
     await this.#plugins.drain();
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
+    this.#unfollowRuntimeWarnings?.();
     this.tls.stop();
     this.#joins.stop();
     this.#metrics.stop();
@@ -490,6 +521,7 @@ export class Agent implements AgentApi {
       limits,
       requestLimiter: this.#role.requestLimiter,
       logger: runtime.logger.child("agent"),
+      warnings: this.warnings,
       metrics,
       tokens,
       reboot: this.#reboot,
@@ -504,6 +536,7 @@ export class Agent implements AgentApi {
     return new Reboot({
       clock: runtime.clock,
       logger: this.#logger,
+      warnings: this.warnings,
       files: storage.files,
       node: () => this.#nodeInfo(),
       store: server?.store ?? store,
@@ -592,6 +625,7 @@ export class Agent implements AgentApi {
       config: () => this.#config,
       hooks: this.hooks,
       logger,
+      warnings: this.warnings,
       clock,
       random: random.fork("registrations"),
       admit: (bytes) => this.#role.admitRegistration?.(bytes),
@@ -635,6 +669,7 @@ export class Agent implements AgentApi {
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
     this.#role.updateWarnings();
     this.#joinWarnings.set(this.#joins.problems());
+    this.#pauses.tick();
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
     this.clusterWarnings.tick();

@@ -26,6 +26,8 @@ import type { Logger } from "../ports/telemetry.ts";
 import { type Bytes, utf8 } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { decodeConfiguration } from "./membership.ts";
 import {
   type RaftInput,
@@ -88,6 +90,7 @@ export interface SnapshotTransferOptions {
   readonly clock: Clock;
   readonly snapshots: SnapshotStore;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly send: (message: RaftMessage) => void;
   readonly feed: (input: RaftInput) => void;
   /**
@@ -304,7 +307,7 @@ export class SnapshotTransfer {
   }
 
   async #store(incoming: Incoming, chunk: SnapshotChunk): Promise<void> {
-    const { install, installUnsaved, logger, snapshots } = this.#options;
+    const { install, installUnsaved, logger, warnings, snapshots } = this.#options;
     try {
       if (incoming.isUnsaved) {
         const isInstalled = await installUnsaved(chunk.point, incoming.content(), incoming);
@@ -321,6 +324,7 @@ export class SnapshotTransfer {
       if (this.#incoming !== incoming) return; // given up on purpose
       if (!incoming.installing && error instanceof AgentError && error.code === "storage-failed") this.#options.onUnsaved(error);
       else logger.log("warn", "failed to install snapshot", { from: incoming.from, error: messageOf(error) });
+      warnings?.raise(raftSnapshotFailing, `Cannot install the leader's snapshot: ${messageOf(error)}`);
       this.#reply(incoming, 0, "refused");
     } finally {
       incoming.idle?.cancel();

@@ -33,6 +33,7 @@ import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { Ca } from "./ca/ca.ts";
 import { CaLeaderRoutine } from "./ca/leader.ts";
 import { CaProvider } from "./ca/provider.ts";
+import { RootExpiryMonitor } from "./ca/root-expiry.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
 import { configEntryLeaderRoutine, intentionReplicationRoutine } from "./config-entries.ts";
 import { LeafCertificates } from "./leaf-certificates.ts";
@@ -76,17 +77,18 @@ export function connectRoutes(context: ApiContext, { ca, leafCertificates }: Con
 
 function setUpServer({ agent, runtime, logger, rpc, extend }: InternalContext<unknown>, server: ServerContext): Ca {
   const { catalog, store, datacenters, tls, raft } = server;
-  const { config, tokens } = agent;
+  const { config, tokens, warnings } = agent;
   const { clock, crypto } = runtime;
   const currentConfig = () => agent.config;
-  const signing = { runtime, currentConfig, logger, tls, catalog, store };
+  const signing = { runtime, currentConfig, logger, warnings, tls, catalog, store };
   const provider = new CaProvider(signing);
   const ca = new Ca({ ...signing, provider, datacenters, acl: rpc.acl });
   extend(queryPrerequisites, provider);
 
-  const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
+  const leading = { clock, crypto, config, currentConfig, tokens, logger, warnings, catalog, store, datacenters, provider, raft };
   for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryLeaderRoutine(leading)])
     extend(leaderRoutines, routine);
+  if (config.connect.isEnabled) extend(leaderRoutines, new RootExpiryMonitor(leading));
 
   const served = { acl: rpc.acl, store: rpc.store, config: currentConfig };
   for (const read of [caRoots, discoveryChain])

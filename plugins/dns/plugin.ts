@@ -17,6 +17,7 @@
  *   - Names that do not exist leave nothing in the store.
  */
 
+import type { AgentApi } from "../../core/api/agent.ts";
 import type { ListenAddress } from "../../core/config/config.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { type InternalContext, type InternalPlugin, type Lifecycle, queryExecutors } from "../../core/plugin/plugin.ts";
@@ -26,7 +27,9 @@ import { dnsZones } from "./extension.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
+import { settingsOf } from "./settings.ts";
 import { TcpConnections } from "./tcp.ts";
+import { recursorInvalid } from "./warnings.ts";
 
 /**
  * The system chooses a free UDP port for port 0, but the same TCP port may be taken. This is how
@@ -43,9 +46,12 @@ export const dnsPlugin: InternalPlugin = {
     const { name, clock, crypto, datagrams, metrics, streams, tls } = runtime;
     assert(datagrams !== undefined && streams !== undefined, "the runtime has UDP and TCP sockets");
     const listening: (DatagramSocket | StreamListener)[] = [];
+    const { warnings } = agent;
+    context.hooks.onNotify("configReloaded", () => warnOfInvalidRecursors(agent));
     return {
       async start() {
-        const parts = { agent, clock, logger, metrics, random: runtime.random.fork("dns") };
+        warnOfInvalidRecursors(agent);
+        const parts = { agent, clock, logger, warnings, metrics, random: runtime.random.fork("dns") };
         const recursors = new Recursors({ ...parts, datagrams, streams, crypto, random: runtime.random.fork("recursors") });
         const [executor] = context.extensions(queryExecutors);
         const lookup = new Lookup({
@@ -64,6 +70,7 @@ export const dnsPlugin: InternalPlugin = {
         const connections = new TcpConnections({
           clock,
           logger,
+          warnings,
           metrics,
           descriptorsMax: runtime.host?.fileDescriptorsMax(),
           respond: (packet, host) => server.respond(packet, "tcp", host),
@@ -95,6 +102,12 @@ export const dnsPlugin: InternalPlugin = {
     };
   },
 };
+
+function warnOfInvalidRecursors({ config, warnings }: AgentApi): void {
+  const { badRecursors } = settingsOf(config);
+  if (badRecursors.length === 0) warnings.clear(recursorInvalid);
+  else warnings.raise(recursorInvalid, `These entries are invalid: ${badRecursors.join(", ")}`);
+}
 
 async function bind(datagrams: Datagrams, at: Address, server: DnsServer): Promise<DatagramSocket> {
   let socket: DatagramSocket | undefined;

@@ -8,6 +8,7 @@ import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";
@@ -44,6 +45,7 @@ export interface DnsServerOptions {
   readonly agent: AgentApi;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
@@ -64,7 +66,7 @@ export class DnsServer {
 
   constructor(options: DnsServerOptions) {
     this.#options = options;
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     const labels = { node: options.agent.config.nodeName };
     this.#domainQuery = options.metrics.sample("dns.domain_query", labels);
     this.#ptrQuery = options.metrics.sample("dns.ptr_query", labels);
@@ -209,7 +211,7 @@ export class DnsServer {
   }
 
   #drop({ host }: QuerySender): undefined {
-    this.#refusals.log(droppedMessage, { client: host });
+    this.#refusals.log(droppedMessage, { client: host }, "waiting DNS queries");
     this.#options.metrics.counter("dns.queries_dropped").add(1);
     return undefined;
   }

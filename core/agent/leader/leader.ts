@@ -28,6 +28,8 @@ import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
+import { leadershipFailing } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Autopilot } from "./autopilot.ts";
@@ -49,6 +51,7 @@ const restoreIdleMax: Millis = 60_000;
 export interface LeaderOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly alarms?: Alarms | undefined;
   readonly config: ReconciliationOptions["config"] & { readonly snapshotCopy?: boolean };
@@ -107,10 +110,12 @@ export class Leader {
     for (;;) {
       try {
         await this.#attempt(stage, onLeading);
+        if (stage === this.#stage) this.#options.warnings?.clear(leadershipFailing);
         return;
       } catch (error) {
         if (stage !== this.#stage) return;
         this.#options.logger.log("error", "failed to establish leadership", { error: messageOf(error) });
+        this.#options.warnings?.raise(leadershipFailing, messageOf(error));
       }
       await this.#pause();
       if (stage !== this.#stage) return;
@@ -217,6 +222,7 @@ export class Leader {
     const { sessions, autopilot, health } = this.#options;
     this.#stage++;
     this.#leading = false;
+    this.#options.warnings?.clear(leadershipFailing);
     this.#goOn?.();
     this.#goOn = undefined;
     this.#restoreTimer?.cancel();

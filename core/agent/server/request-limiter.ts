@@ -19,6 +19,7 @@ import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-l
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 type OperationType = "read" | "write";
 
@@ -78,6 +79,7 @@ const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
 export interface RequestLimiterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** A reload may change them. */
   readonly limits: () => AgentConfig["limits"]["requestLimits"];
@@ -92,7 +94,7 @@ export class RequestLimiter {
 
   constructor(options: RequestLimiterOptions) {
     this.#options = options;
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
   }
 
   get isEnabled(): boolean {
@@ -129,9 +131,10 @@ export class RequestLimiter {
     const limitType = `global/${type}`;
     const isEnforced = mode === "enforcing";
     metrics.counter("rpc.rate_limit.exceeded", { limit_type: limitType, op: method, mode }).add(1);
-    const line = `RPC exceeded allowed rate limit. To allow more, raise limits.request_limits.${type}_rate`;
+    const setting = `limits.request_limits.${type}_rate`;
+    const line = `RPC exceeded allowed rate limit. To allow more, raise ${setting}`;
     const fields = { rpc: method, source_addr: source, limit_type: limitType, limit_enforced: isEnforced, rate };
-    if (!this.#refusals.log(line, fields)) metrics.counter("rpc.rate_limit.log_dropped").add(1);
+    if (!this.#refusals.log(line, fields, isEnforced ? setting : undefined)) metrics.counter("rpc.rate_limit.log_dropped").add(1);
     if (!isEnforced) return;
 
     const message = type === "write" && isLeader() ? retryLaterMessage : retryElsewhereMessage;

@@ -38,6 +38,7 @@ import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
 import { type Bytes, text } from "../../../types/bytes.ts";
 import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
+import type { WarningSink } from "../../../warnings/warnings.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
 import { ElectionGuard, type ElectionGuardOptions } from "./election-guard.ts";
 import { ElectionLog } from "./election-log.ts";
@@ -73,6 +74,7 @@ export interface RaftNodeOptions {
   /** False if the first start bootstraps a cluster of this server alone. */
   readonly sockets: boolean;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly peers: Pick<Peers, "send" | "formatOf" | "reportOf"> & ElectionGuardOptions["peers"];
   readonly state: StateMachine;
   /** The most bytes of entries between two snapshots, and also behind the newest one. */
@@ -150,6 +152,7 @@ export class RaftNode {
       snapshots: withPruneBeforeSave(storage.snapshots, smallDisk),
       smallDisk,
       logger: this.#logger,
+      warnings: this.#options.warnings,
       metrics: runtime.metrics,
       content: state,
       apply: (entries, awaitedFrom) => state.apply(entries, awaitedFrom),
