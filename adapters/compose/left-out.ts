@@ -12,6 +12,7 @@ export type Feature = (typeof features)[number];
 
 export const features = [
   "acl",
+  "audit",
   "auto-join",
   "connect",
   "dns",

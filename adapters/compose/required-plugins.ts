@@ -13,6 +13,7 @@ export interface Requirement {
 
 export const requirements: readonly Requirement[] = [
   { plugin: "acl", key: "acl.enabled", isSet: (config) => config.acl.isEnabled },
+  { plugin: "audit", key: "audit.enabled", isSet: (config) => config.audit.isEnabled },
   { plugin: "connect", key: "auto_encrypt", isSet: ({ autoEncrypt }) => autoEncrypt.tls || autoEncrypt.allowTls },
   { plugin: "connect", key: "connect.enabled", isSet: (config) => config.connect.isEnabled },
   { plugin: "connect", key: "config_entries.bootstrap", isSet: (config) => config.bootstrapEntries.length > 0 },

@@ -5,6 +5,7 @@
  *   starting ── setup and start succeed ──► running ── the agent leaves or stops ──► stopped
  *       └────── one of them fails ────────► failed
  */
+import { addAuditSink } from "./extensions/audit-sinks.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { createPluginLogger } from "../../core/plugin/logger.ts";
@@ -145,6 +146,7 @@ export class PluginInstance implements InternalPlugin {
       addSnapshotTarget: (provider) => addSnapshotTarget(duringSetup(), provider),
       addDnsZone: (zone) => addDnsZone(duringSetup(), zone),
       addMetricSink: (sink) => addMetricSink(duringSetup(), sink),
+      addAuditSink: (sink) => addAuditSink(duringSetup(), sink),
       on: (name, listener) => addListener(duringSetup(), name, listener),
     };
     return Object.defineProperty(context, internalsKey, { value: guardInternals(scope) });

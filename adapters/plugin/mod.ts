@@ -33,6 +33,10 @@ export type { ClusterMemberInfo, PluginEvents } from "./extensions/events.ts";
 export type { Metric } from "./extensions/metric-sinks.ts";
 export type { Task } from "./extensions/tasks.ts";
 
+// Audit events.
+
+export type { AuditEvent, AuditTarget, AuditToken } from "../../core/types/audit.ts";
+
 // Commands.
 
 export {

@@ -10,6 +10,7 @@
  *   extensions/           one file for each extension point, with its public types
  *   support/              the parts that extension points share
  */
+import type { AuditEvent } from "../../core/types/audit.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { PluginLogger } from "../../core/plugin/logger.ts";
 import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
@@ -153,6 +154,21 @@ export interface PluginContext<Config = unknown> {
    * second, so only collect values there, and send them from a task.
    */
   addMetricSink(sink: (metric: Metric) => void): void;
+  /**
+   * Calls `sink` after each write and each denied request that this agent has answered. The request
+   * does not wait for it. Calls begin before `start` and continue after `stop`, because the agent
+   * serves requests at those times, too.
+   *
+   * Return a promise that resolves when the event is stored: a stopping agent waits up to 3 s for
+   * it. To drop an event, throw or reject. The agent counts that in the metric `audit.dropped`, and
+   * does not try again. It keeps no queue, so the sink must limit its own.
+   *
+   * @example
+   * addAuditSink(({ token, operation, path, outcome }) => {
+   *   if (outcome === "denied") logger.warn("Denied", { accessor: token?.accessorId, operation, path });
+   * });
+   */
+  addAuditSink(sink: (event: AuditEvent) => unknown): void;
   /**
    * Calls `listener` for each event until the plugin stops. The first events can arrive before
    * `start`. The listener may be async; the agent records its errors, and does not wait for it.

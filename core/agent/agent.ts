@@ -14,6 +14,7 @@
  *   members/              gossip
  *   local/, checks/       the services and checks of this agent, and running the checks
  *   acl/                  ACL enforcement
+ *   requests/             the busiest callers, slow requests and audit events
  *   cache/, events/       the agent cache, and user events
  *   extension.ts          for plugins that extend a server
  *   internal.ts           the internals that built-in features use
@@ -22,6 +23,7 @@
  * this same file.
  */
 
+import { RequestMonitor } from "./requests/requests.ts";
 import { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { type AclApi, disabledAclApi } from "../api/acl.ts";
@@ -41,7 +43,7 @@ import { CacheBudget } from "../limits/cache-budget.ts";
 import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
+import { addressSources, auditSinks, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { pauseAwareClock } from "../ports/clock.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
@@ -118,6 +120,7 @@ export class Agent implements AgentApi {
   readonly store: AgentStore;
   readonly cache: AgentCache;
   readonly cacheBudget: CacheBudget;
+  readonly requests: RequestMonitor;
   readonly local: LocalApi;
   readonly tls: AgentTls;
   readonly cluster: InternalClusterApi;
@@ -166,6 +169,7 @@ export class Agent implements AgentApi {
     this.version = config.reportedVersion;
     this.hooks = createHooks((hook, error) => logger.log("error", "a hook listener failed", { hook, error: messageOf(error) }));
 
+    this.requests = this.#createRequestMonitor();
     const events = this.#createEvents();
     this.#role = this.#createRole(events);
     this.#readiness = new Readiness(clock, this.#role);
@@ -259,6 +263,7 @@ export class Agent implements AgentApi {
       // has.
       await this.setUpPlugins();
       this.#configureMetrics(this.#plugins.extensions(metricSinks));
+      this.requests.auditTo(this.#plugins.extensions(auditSinks));
       await this.#central?.load();
       await this.#registrations.loadAll();
       const { bootId } = this.#dependencies.runtime;
@@ -448,6 +453,7 @@ export class Agent implements AgentApi {
     const { clock } = this.#dependencies.runtime;
     const deadline = clock.monotonic() + storageStopMax;
     await endsBy(clock, deadline, this.#role.stop(), "pending writes to the Raft log, snapshots and member list");
+    await this.requests.flushAudit();
     const closed = written.then(() => this.#dependencies.storage.close());
     await endsBy(clock, deadline, closed, "pending file writes");
     this.#logger.log("info", "shutdown complete");
@@ -461,6 +467,19 @@ export class Agent implements AgentApi {
       this.#central?.refresh();
     };
     return new AgentTokens({ config: () => this.#config.acl, files, logger, onSet });
+  }
+
+  #createRequestMonitor(): RequestMonitor {
+    const { runtime, config } = this.#dependencies;
+    const remoteServers = () => this.cluster.members("wan").filter(({ tags }) => tags["dc"] !== config.datacenter);
+    return new RequestMonitor({
+      clock: runtime.clock,
+      logger: this.#logger,
+      metrics: runtime.metrics,
+      hasAcls: config.acl.isEnabled,
+      acl: () => this.acl,
+      members: () => [...this.cluster.members("lan"), ...(config.server ? remoteServers() : [])],
+    });
   }
 
   #createStore(): AgentStore {
@@ -534,6 +553,7 @@ export class Agent implements AgentApi {
       currentConfig: () => this.#config,
       tokens: this.tokens,
       cacheBudget: this.cacheBudget,
+      requests: this.requests,
       denials: new DenialLog(this.#dependencies.runtime.clock),
       logger: this.#logger,
       onMember: (member) => this.#onMember(member),

@@ -264,3 +264,8 @@ export { badRequest, rejected } from "../types/errors.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
+
+// The audit log.
+
+export { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
+export { errorCodeOf } from "../types/errors.ts";

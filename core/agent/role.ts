@@ -3,6 +3,7 @@
  * server (core/agent/client). All other parts of an agent are the same for both.
  */
 
+import type { RequestsApi } from "../api/requests.ts";
 import type { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
@@ -94,6 +95,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
   readonly denials: DenialLog;
+  readonly requests: RequestsApi;
   readonly cacheBudget: CacheBudget;
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];

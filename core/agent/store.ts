@@ -7,6 +7,7 @@
  * - At a server, `limits.request_limits` applies, too (server/request-limiter.ts).
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
+import { auditCommand } from "../api/audit.ts";
 import type { AgentTokensApi } from "../api/acl.ts";
 import type {
   BlockingOptions,
@@ -113,7 +114,8 @@ export class AgentStore implements StoreApi {
       this.#take();
       this.#requestLimiter?.admitCommand(command.kind);
       const sent = this.#withToken(options);
-      return command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
+      const written = command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
+      return options.audit === undefined ? written : auditCommand(options.audit, command, written);
     } catch (error) {
       return Promise.reject(error);
     }

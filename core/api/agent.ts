@@ -13,6 +13,7 @@
  * file has the types and rules of the feature that it is named after.
  */
 
+import type { RequestsApi } from "./requests.ts";
 import type { Change } from "../catalog/model/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { CacheBudget } from "../limits/cache-budget.ts";
@@ -57,6 +58,8 @@ export interface AgentApi {
   readonly cache: CacheApi;
   /** @unstable */
   readonly cacheBudget?: CacheBudget;
+  /** @unstable */
+  readonly requests: RequestsApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;

@@ -1,4 +1,5 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
+import type { AuditDetails } from "../types/audit.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type {
   Evaluation,
@@ -42,6 +43,8 @@ export interface WriteOptions {
   readonly token?: string;
   /** As in {@link ReadOptions}. The write may be carried out anyway. */
   readonly cancel?: Cancel;
+  /** @unstable `agent.store.write` adds the command's targets and outcome to it. */
+  readonly audit?: AuditDetails;
 }
 
 export interface BlockingOptions {

@@ -6,6 +6,7 @@
  *   restore  ► first byte 5, request, the gzip file, end          ◄ response
  */
 
+import type { RpcObserver } from "../rpc/server.ts";
 import type { SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta } from "../api/store.ts";
 import { splitIntoChunks } from "../codec/byte-transform.ts";
@@ -42,6 +43,8 @@ export interface SnapshotServerOptions {
   readonly admit: (request: Omit<SnapshotRequest, "stale"> & { readonly isRestore: boolean }) => Promise<string>;
   /** The largest file that is accepted for a restore. */
   readonly fileBytesMax: number;
+  /** Sees each request as a call of "Snapshot.Save" or "Snapshot.Restore". */
+  readonly observer?: RpcObserver;
 }
 
 /** Answers one connection, whose first byte was already read. Resolves when it has ended. */
@@ -58,10 +61,12 @@ export async function serveSnapshotStream(stream: ByteStream, options: SnapshotS
   const nextPiece = () => within(transferStallMax, reader.rest());
   const head = await within(requestTimeout, reader.value(headBytesMax));
   if (head === undefined) return;
+  let onFinished: ((error?: unknown) => void) | undefined;
   try {
     const request = new Fields(head);
     const datacenter = request.text("Datacenter");
     const isRestore = request.unsigned("Op") === operation.restore;
+    onFinished = observe(stream, isRestore ? "Snapshot.Restore" : "Snapshot.Save", request, options);
     const token = await options.admit({ datacenter, token: request.text("Token"), isRestore });
     const snapshots = options.snapshots(datacenter);
     switch (request.unsigned("Op")) {
@@ -69,15 +74,18 @@ export async function serveSnapshotStream(stream: ByteStream, options: SnapshotS
         await sendSaved(stream, await snapshots.save({ stale: request.flag("AllowStale"), token }), (piece) =>
           within(transferStallMax, send(stream, piece)),
         );
+        onFinished();
         break;
       case operation.restore:
         await snapshots.restore(limitArchiveSize(pieces(nextPiece), options.fileBytesMax), { token });
+        onFinished();
         await send(stream, response("", nothing));
         break;
       default:
         throw rejected(`unrecognized snapshot op ${request.unsigned("Op")}`);
     }
   } catch (error) {
+    onFinished?.(error);
     await send(stream, response(messageOf(error), nothing));
   }
   await stream.closeWrite();
@@ -89,6 +97,17 @@ export async function serveSnapshotStream(stream: ByteStream, options: SnapshotS
     left -= unwanted.length;
   }
   stream.abort(new AgentError("too-large", { message: "snapshot: the stream exceeds the size limit" }));
+}
+
+/** Returns the function that reports the outcome. Only its first call counts. */
+function observe(stream: ByteStream, method: string, args: Fields, { clock, observer }: SnapshotServerOptions) {
+  const begun = clock.monotonic();
+  const call = { method, from: stream.remote, audit: observer?.onCall(method, args) };
+  let isReported = false;
+  return (error?: unknown): void => {
+    if (!isReported) observer?.onFinished(call, args, begun, error);
+    isReported = true;
+  };
 }
 
 async function sendSaved(stream: ByteStream, saved: SavedSnapshot, give: (piece: Bytes) => Promise<void>): Promise<void> {

@@ -6,6 +6,7 @@
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
 
+import { buildAuditConfig } from "./audit.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
@@ -84,6 +85,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...gossip(values),
     telemetry: telemetry(values, warnings),
     ...logging(values),
+    audit: buildAuditConfig(values, settings),
     ...switches(values),
     bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap"), warnings),
     enableCentralServiceConfig: values.flag("enable_central_service_config"),

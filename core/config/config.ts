@@ -4,6 +4,7 @@
  * core/config/schema/keys.ts lists all keys. Durations are in milliseconds.
  */
 
+import type { AuditConfig } from "./audit.ts";
 import type { Retention } from "../catalog/model/changes.ts";
 import type { Locality } from "../catalog/model/records.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
@@ -230,6 +231,7 @@ export interface AgentConfig {
   readonly logRotateDuration: Millis;
   /** How many older log files are kept. 0 keeps all of them, a negative number keeps none. */
   readonly logRotateMaxFiles: number;
+  readonly audit: AuditConfig;
   /** Whether the agent reads its configuration files again when one of them changes. */
   readonly autoReloadConfig: boolean;
   /** See snapshot-copy.ts. Implies `server` and `bootstrap`. */

@@ -14,6 +14,7 @@
  *   mod.ts         the names that built-in features import; a part of `proconsul/unstable`
  */
 
+import type { AuditEvent } from "../types/audit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { AutoJoinSourceFactory } from "../api/discovery.ts";
 import type { PluginStatus } from "../api/plugins.ts";
@@ -134,6 +135,12 @@ export const addressSources: ExtensionPoint<AutoJoinSourceFactory> = { name: "ad
 
 /** Adds a listener that the agent calls with every measurement that passes its filters. */
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
+
+/** Records one event. Rejects if it drops the event, and never throws. */
+export type AuditSink = (event: AuditEvent) => Promise<void>;
+
+/** The agent calls each sink after every write and every denied request. */
+export const auditSinks: ExtensionPoint<AuditSink> = { name: "audit-sinks" };
 
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };

@@ -8,6 +8,7 @@
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
 
+import type { AuditDetails } from "../types/audit.ts";
 import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
@@ -61,6 +62,16 @@ export interface RpcCall {
   readonly push?: ((body: Encodable) => Promise<void>) | undefined;
   /** For a handler that holds more memory than a blocking query does. */
   readonly account?: Pick<ConnectionAccount, "take" | "give"> | undefined;
+  /** Set for a write while auditing is on. The handler adds the targets of the write to it. */
+  readonly audit?: AuditDetails | undefined;
+}
+
+/** Sees every call of a known method. Its methods do not throw. */
+export interface RpcObserver {
+  /** The result becomes the `audit` of the call. */
+  onCall(method: string, args: Fields): AuditDetails | undefined;
+  /** `begun` is monotonic. `error` is undefined after a success. */
+  onFinished(call: Pick<RpcCall, "method" | "from" | "audit">, args: Fields, begun: Millis, error?: unknown): void;
 }
 
 export interface RpcServerOptions {
@@ -72,6 +83,7 @@ export interface RpcServerOptions {
   readonly at: Address;
   /** By "Service.Method". */
   readonly handlers: ReadonlyMap<string, RpcHandler>;
+  readonly observer?: RpcObserver;
   readonly limits: RpcServerLimits;
   /** If undefined, connections that ask for TLS are refused. */
   readonly acceptor?: TlsAcceptor;
@@ -403,16 +415,26 @@ class Server implements RpcServer {
     stream: ByteStream,
     cancel: Cancel,
   ): Promise<readonly Bytes[] | StreamedBody | undefined> {
+    const { clock, observer } = this.#options;
+    const begun = clock.monotonic();
+    let args: Fields | undefined;
+    let call: RpcCall | undefined;
+    let failure: unknown;
     try {
+      const { method } = request;
       const push = "cancel" in stream ? (reply: Encodable) => send(stream, encodeResponse(request, "", reply)) : undefined;
-      const call = { method: request.method, from: stream.remote, cancel, push, account: stream.account };
-      const body = await handler(new Fields(request.args), call);
+      args = new Fields(request.args);
+      call = { method, from: stream.remote, cancel, push, account: stream.account, audit: observer?.onCall(method, args) };
+      const body = await handler(args, call);
       return body instanceof StreamedBody ? body : encodeResponse(request, "", body);
     } catch (error) {
+      failure = error;
       this.#requestErrors.add(1);
       if (error instanceof AgentError && error.code === "closed") return undefined;
       // An empty error text would mean success.
       return encodeResponse(request, messageOf(error) || "internal error", {});
+    } finally {
+      if (call !== undefined && args !== undefined) observer?.onFinished(call, args, begun, failure);
     }
   }
 

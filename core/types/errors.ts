@@ -127,3 +127,8 @@ export function isServerOutageError(error: unknown): boolean {
 
 /** Consul's text for the code `leadership-lost`. */
 export const leadershipLostMessage = "leadership lost while committing log";
+
+/** The code of an `AgentError`, or "internal" for anything else that was thrown. */
+export function errorCodeOf(error: unknown): string {
+  return error instanceof AgentError ? error.code : "internal";
+}

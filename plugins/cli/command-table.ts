@@ -219,6 +219,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["tls cert", "Certificates", "group"],
   ["tls cert create", "Make a certificate", () => load(import("./commands/tls-cert-create.ts"))],
   ["tls init", "Make all files of a cluster with TLS and ACLs", () => load(import("./commands/tls-init.ts"))],
+  ["top", "Show the busiest callers of an agent", () => load(import("./commands/top.ts"))],
   ["troubleshoot", "Find out why something is not reached", "group"],
   ["troubleshoot ports", "Show which ports of an agent are open", () => load(import("./commands/troubleshoot-ports.ts"))],
   ["validate", "Check configuration files", () => load(import("./commands/validate.ts"))],

@@ -10,6 +10,8 @@
  * replies. The target is used as the client sent it. A URL object would silently clean "//" and
  * "..", and the client would write to another key than it named.
  */
+import type { AuditDetails } from "../../core/types/audit.ts";
+import { RequestObserver, type RoutedTarget } from "./observer.ts";
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
@@ -18,7 +20,7 @@ import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts"
 import type { Address } from "../../core/ports/net.ts";
 import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { copyOfText, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
-import { hasErrorCode } from "../../core/types/errors.ts";
+import { AgentError, hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor, streamWhileAuthorized } from "./access.ts";
 import type { ApiContext } from "./context.ts";
@@ -35,11 +37,8 @@ import { type HttpReply, type HttpRequest, inProcessAddress, type Route } from "
 import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
-interface Routed {
+interface Routed extends RoutedTarget {
   readonly kind: "route";
-  readonly route: Route;
-  readonly path: string;
-  readonly rawQuery: string;
 }
 
 type Found = Routed | { readonly kind: "reply"; readonly reply: HttpReply };
@@ -64,6 +63,7 @@ export class HttpApp {
   readonly #router = new RegExpRouter<Route>();
   /** Routes of other kinds than "api" have no metrics. */
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
+  readonly #observer: RequestObserver;
   #config: AgentConfig | undefined;
   /** The configured headers that every reply of a kind has. */
   #extra: ExtraHeaders = { api: [], page: [] };
@@ -72,6 +72,7 @@ export class HttpApp {
     this.#context = context;
     this.paths = routes.map((route) => route.path);
     const { metrics, agent } = context;
+    this.#observer = new RequestObserver(agent.requests, (request) => this.#routeOf(request));
     this.hot = createUrlToQueryCache(agent.cacheBudget);
     const counted = routes.filter((route) => route.kind !== "page");
     this.#metrics = new Map(counted.map((route) => [route, new RouteMetrics(metrics, route.path, agent.config.nodeName)]));
@@ -85,7 +86,18 @@ export class HttpApp {
     const remembered = request.method === "GET" ? this.#readRemembered(request) : undefined;
     if (remembered !== undefined) return remembered;
     const found = this.#find(request);
-    return found.kind === "reply" ? found.reply : this.#serve(request, found);
+    return found.kind === "reply" ? this.observeEarlyReply(request, found.reply) : this.#serve(request, found);
+  }
+
+  /** Counts and audits a request that was answered before it reached a route. Returns `reply`. */
+  observeEarlyReply(request: DirectRequest, reply: HttpReply): HttpReply {
+    const { method } = request;
+    const target = this.#routeOf(request);
+    const secret = parseQueryString(target?.rawQuery ?? "")?.get("token") || headerToken(request);
+    const audit = this.#observer.onRequest(method, target?.route, secret);
+    const now = this.#context.clock.monotonic();
+    this.#observer.onFinished(request, this.#observer.operationOf(target?.route, method), secret, reply.status, now, now, audit);
+    return reply;
   }
 
   /** Adapts `handle`, or a function around it, to web-standard requests. */
@@ -115,9 +127,10 @@ export class HttpApp {
     const read = this.hot.get(request.target);
     if (read === undefined) return this.#blockRemembered(request);
     const begun = clock.monotonic();
-    const found = read.now(headerToken(request));
+    const secret = headerToken(request);
+    const found = read.now(secret);
     if (found === undefined) return this.#wait(request, read, 0, 0);
-    this.#record(request, read, found.rendered.status, begun);
+    this.#record(request, read, secret, found.rendered.status, begun);
     return this.#finish("api", replyWithCurrentIndex(found), request);
   }
 
@@ -136,30 +149,36 @@ export class HttpApp {
   /** Does not block if `index` is 0. */
   async #wait(request: DirectRequest, read: SharedReplyRead, index: number, wait: Millis): Promise<HttpReply> {
     const begun = this.#context.clock.monotonic();
+    const secret = headerToken(request);
     try {
-      const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, headerToken(request));
-      const reply = found.rendered.isTooLarge
-        ? await read.stream(found, request, headerToken(request))
-        : replyWithCurrentIndex(found);
-      this.#record(request, read, reply.status, begun);
+      const found = await read.read({ minIndex: index, wait, cancel: request.cancel }, secret);
+      const reply = found.rendered.isTooLarge ? await read.stream(found, request, secret) : replyWithCurrentIndex(found);
+      this.#record(request, read, secret, reply.status, begun);
       return this.#finish("api", reply, request);
     } catch (error) {
       logError(this.#context, request, error);
       const reply = isCancelled(request, error) ? cancelledResponse : read.onError(error);
-      this.#record(request, read, reply.status, begun);
+      this.#record(request, read, secret, reply.status, begun);
       return this.#finish("api", reply, request);
     }
   }
 
   /** Measures and logs a remembered read as `serve` would. */
-  #record(request: DirectRequest, read: SharedReplyRead, status: number, begun: Millis): void {
+  #record(request: DirectRequest, read: SharedReplyRead, secret: string | undefined, status: number, begun: Millis): void {
     if (read.metrics === undefined) {
       const found = this.#find(request);
       if (found.kind === "route") read.metrics = this.#metrics.get(found.route);
     }
     const now = this.#context.clock.monotonic();
     read.metrics?.onResponse("GET", status, begun, now);
+    read.operation ??= this.#observer.operationOf(this.#routeOf(request)?.route, "GET");
+    this.#observer.onFinished(request, read.operation, secret, status, begun, now);
     logFinished(this.#context, request, now - begun);
+  }
+
+  #routeOf(request: DirectRequest): Routed | undefined {
+    const found = this.#find(request);
+    return found.kind === "route" ? found : undefined;
   }
 
   /** Finds the route of a request, or a reply that needs no route. */
@@ -232,8 +251,13 @@ export class HttpApp {
     const { route, rawQuery } = routed;
     const begun = clock.monotonic();
     const query = parseQueryString(rawQuery);
-    const reply = this.#checkRequest(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun));
-    this.#metrics.get(route)?.onResponse(request.method, reply.status, begun, clock.monotonic());
+    const secret = query?.get("token") || headerToken(request);
+    const audit = this.#observer.onRequest(request.method, route, secret);
+    const reply =
+      this.#checkRequest(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun, audit));
+    const now = clock.monotonic();
+    this.#metrics.get(route)?.onResponse(request.method, reply.status, begun, now);
+    this.#observer.onFinished(request, this.#observer.operationOf(route, request.method), secret, reply.status, begun, now, audit);
     return this.#finish(route.kind ?? "api", reply, request);
   }
 
@@ -247,13 +271,13 @@ export class HttpApp {
     return rejection ?? (isAllowed ? undefined : textReply(403, "Access is restricted"));
   }
 
-  async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis): Promise<HttpReply> {
+  async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis, audit: AuditDetails | undefined): Promise<HttpReply> {
     const { agent, clock, closing } = this.#context;
     const streams = route.streams?.(arrived.method, rawQuery, arrived.header("accept")) === true;
     // A stream has no end of its own, so a stopping agent would wait for it until its deadline.
     const request = new ParsedRequest(
       arrived,
-      { path, rest: path.slice(route.path.length), query },
+      { path, rest: path.slice(route.path.length), query, audit },
       this.hot,
       streams ? closing : undefined,
     );
@@ -266,6 +290,7 @@ export class HttpApp {
       return { ...reply, stream: streamWhileAuthorized(agent, request, permission, reply.stream) };
     } catch (error) {
       logError(this.#context, request, error);
+      if (audit !== undefined && error instanceof AgentError) audit.errorCode = error.code;
       return isCancelled(arrived, error) ? cancelledResponse : errorReply(error);
     } finally {
       // A stream has only begun at this point, so its duration is unknown.

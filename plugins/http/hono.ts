@@ -51,6 +51,7 @@ interface Api {
   readonly paths: readonly string[];
   handle(request: DirectRequest): HttpReply | Promise<HttpReply>;
   pathOf(request: DirectRequest): string;
+  observeEarlyReply(request: DirectRequest, reply: HttpReply): HttpReply;
 }
 
 interface Exchange {
@@ -112,10 +113,14 @@ export function withMiddleware(context: ApiContext, api: Api, given: readonly Ht
     if (inner.reply.stream !== undefined) return { ...reply, headers };
     return gzipIfAccepted({ ...inner.reply, status: reply.status }, headers, request, context.compression);
   };
+  const runAndObserve = async (exchange: Exchange): Promise<HttpReply> => {
+    const reply = await run(exchange).catch((error: unknown) => failed(exchange.request, error));
+    return exchange.inner === undefined ? api.observeEarlyReply(exchange.request, reply) : reply;
+  };
   const matches = matcherOf(middleware);
   return (request) => {
     const path = api.pathOf(request);
-    return matches(path) ? run({ request, path }).catch((error: unknown) => failed(request, error)) : api.handle(request);
+    return matches(path) ? runAndObserve({ request, path }) : api.handle(request);
   };
 }
 

@@ -115,7 +115,8 @@ class HttpService implements Lifecycle {
       // `direct` sees every request from a socket first, and none from inside the process.
       direct(request) {
         verifyConnection(agent, request);
-        return checkRequestOrigin(agent.config, request, scheme) ?? handle(request);
+        const refusal = checkRequestOrigin(agent.config, request, scheme);
+        return refusal === undefined ? handle(request) : app.observeEarlyReply(request, refusal);
       },
       limits: limitsOf(agent),
     });

@@ -125,6 +125,7 @@ export function parseWriteOptions(request: HttpRequest, agent: AgentApi): WriteO
     cancel: request.cancel,
     ...(datacenter === undefined ? {} : { datacenter }),
     ...(token === undefined ? {} : { token }),
+    ...(request.audit && { audit: request.audit }),
   };
 }
 

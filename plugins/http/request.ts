@@ -1,3 +1,4 @@
+import type { AuditDetails } from "../../core/types/audit.ts";
 import { jsonBodyLimits } from "../../core/limits/work-limits.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
@@ -23,6 +24,7 @@ export class ParsedRequest implements HttpRequest {
   readonly path: string;
   readonly rest: string;
   readonly query: QueryValues;
+  readonly audit: AuditDetails | undefined;
   readonly #request: DirectRequest;
   readonly #hot: UrlToQueryCache;
   readonly #closing: Cancel | undefined;
@@ -30,7 +32,7 @@ export class ParsedRequest implements HttpRequest {
   /** `closing` ends the request even if the client stays. */
   constructor(
     request: DirectRequest,
-    target: Pick<HttpRequest, "path" | "rest" | "query">,
+    target: Pick<HttpRequest, "path" | "rest" | "query" | "audit">,
     hot: UrlToQueryCache,
     closing: Cancel | undefined,
   ) {
@@ -40,6 +42,7 @@ export class ParsedRequest implements HttpRequest {
     this.path = target.path;
     this.rest = target.rest;
     this.query = target.query;
+    this.audit = target.audit;
     this.#request = request;
     this.#hot = hot;
     this.#closing = closing;

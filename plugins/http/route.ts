@@ -1,4 +1,5 @@
 /** Requests, replies and routes, and the extension points of the HTTP plugin. */
+import type { AuditDetails } from "../../core/types/audit.ts";
 import type { Permission } from "../../core/acl/authorizer.ts";
 import type { GoType } from "../../core/go/json-decode.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
@@ -37,6 +38,11 @@ export interface HttpRequest {
   bodyPieces(bytesMax: number): AsyncIterable<Bytes>;
   /** Aborted when the client disconnects. */
   readonly cancel: Cancel;
+  /**
+   * @unstable Set for a write while auditing is on. A route adds the targets that its path does not
+   * name, unless it passes `parseWriteOptions(request)` to the store.
+   */
+  readonly audit?: AuditDetails | undefined;
 }
 
 /** A reply that costs less than a `Response` object. The agent's own routes use it. */

@@ -46,6 +46,8 @@ export interface SharedReplyRead {
   onError(error: unknown): HttpReply;
   /** The metrics of its route, once app.ts has looked them up. */
   metrics: RouteMetrics | undefined;
+  /** The name under which it is counted, once app.ts has looked it up. */
+  operation: string | undefined;
 }
 
 interface SharedReplyOptions<Kind extends QueryKind> {
@@ -66,6 +68,7 @@ export function createSharedReplyRead<Kind extends QueryKind>(
   return {
     onError,
     metrics: undefined,
+    operation: undefined,
     now(token) {
       const found = isCached
         ? cache.sharedNow<RenderedReply>(key, token)

@@ -28,7 +28,11 @@ export function joinCodeMethods(issuer: ServerJoinCodeIssuer): readonly RpcMetho
       // The caller has no token or certificate yet. Its request proves that it has the code.
       needs: "open",
       allowsUnverifiedCallers: true,
-      handle: (args, call) => issuer.redeem({ ID: args.text("ID"), Sealed: args.text("Sealed") }, call.from),
+      async handle(args, { from, audit }) {
+        const response = await issuer.redeem({ ID: args.text("ID"), Sealed: args.text("Sealed") }, from);
+        if (audit !== undefined && "Denied" in response) audit.errorCode = "permission-denied";
+        return response;
+      },
     },
     {
       name: methods.create,

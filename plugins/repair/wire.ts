@@ -36,7 +36,11 @@ export function repairMethod(carryOut: (repair: Repair, token: string) => Promis
   return {
     name: methods.carryOut,
     needs: "inside",
-    handle: (args) => runAndEncodeReply(() => carryOut(decodeRepair(args), args.text("Token"))),
+    async handle(args, { audit }) {
+      const reply = await runAndEncodeReply(() => carryOut(decodeRepair(args), args.text("Token")));
+      if (audit !== undefined) audit.errorCode = reply["Code"] as string | undefined;
+      return reply;
+    },
   };
 }
 

@@ -1,9 +1,10 @@
 // Rules for dependency-cruiser about the direction of imports (see ARCHITECTURE.md).
 const rule = (name, from, to) => ({ name, severity: "error", from, to });
 
-const { layers, optional, publicOnly } = require("./layers.cjs");
+const { layers, optional, publicOnly, stableOnly } = require("./layers.cjs");
 
 const inOptional = `^plugins/(${optional.join("|")})/`;
+const inStableOnly = `^plugins/(${stableOnly.join("|")})/`;
 const pluginEntries = "^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$";
 const libraries = "^(?!core/|plugins/|adapters/)";
 /** The files of auto-join that call providers, and the rendezvous server. */
@@ -76,7 +77,12 @@ module.exports = {
       { path: `${page}(?!base/|parts/|catalog/)` },
     ),
     rule("only the browser runs the page", { pathNot: page }, { path: page }),
-    rule("plugins never see runtimes", { path: "^plugins/" }, { path: "^adapters/" }),
+    rule("plugins never see runtimes", { path: "^plugins/", pathNot: inStableOnly }, { path: "^adapters/" }),
+    rule(
+      "these plugins use only the stable interface and node: modules",
+      { path: inStableOnly },
+      { pathNot: "^plugins/$1/|^adapters/plugin/mod[.]ts$", dependencyTypesNot: ["core"] },
+    ),
     rule(
       "plugins meet at extensions",
       { path: "^plugins/([^/]+)/" },

@@ -17,6 +17,8 @@ const builtInFeatures = [
 ];
 /** These plugins can be deleted, too, and use only what `proconsul/unstable` exports. */
 const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule", "kubernetes-sync"];
+/** These use only the stable interface, `proconsul/plugin`, so they come after its adapter. */
+const stableOnly = ["audit"];
 const optional = [...builtInFeatures, ...publicOnly];
 
 const layers = {
@@ -73,6 +75,7 @@ const layers = {
     ["adapters/plugin/support"],
     ["adapters/plugin/extensions"],
     ["adapters/plugin"],
+    stableOnly.map((name) => `plugins/${name}`),
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/compose/build", "adapters/client/node-http"],
@@ -83,4 +86,4 @@ const layers = {
   ],
 };
 
-module.exports = { layers, optional, publicOnly };
+module.exports = { layers, optional, publicOnly, stableOnly };

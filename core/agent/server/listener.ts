@@ -7,6 +7,8 @@
  *              ──► a protocol of a plugin                         plugins/grpc
  */
 
+import type { RequestsApi } from "../../api/requests.ts";
+import { RpcRequestObserver } from "../requests/rpc.ts";
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
@@ -44,6 +46,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly acl: AclApi;
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
+  readonly requests: RequestsApi;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -61,8 +64,10 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
+  const observer = new RpcRequestObserver(options.requests, clock);
   const snapshots: SnapshotServerOptions = {
     clock,
+    observer,
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
     async admit({ datacenter: of, token, isRestore }) {
@@ -91,6 +96,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       // These are not forwarded, because a forwarded call has only one reply.
       ...subscribeHandlers({ ...options, clock, datacenter }),
     ]),
+    observer,
     acceptor: options.tls.acceptor(),
     unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([

@@ -187,6 +187,7 @@ class Server implements Role {
       snapshots,
       handlers,
       requestLimiter: this.requestLimiter,
+      requests: this.#options.requests,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });

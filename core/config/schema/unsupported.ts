@@ -138,8 +138,6 @@ const enterpriseKeys = [
   "dns_config.prefer_namespace",
   "acl.msp_disable_bootstrap",
   "acl.tokens.managed_service_provider",
-  "audit.enabled",
-  "audit.rpc_enabled",
   "license_path",
   "partition",
 ];

@@ -1,4 +1,5 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
+import { auditCommand } from "../../api/audit.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { BlockingOptions, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
@@ -88,7 +89,8 @@ export async function writeCommandForRpc(
   call: RpcCall,
 ): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
-  const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
+  const written = store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
+  const result = await (call.audit === undefined ? written : auditCommand(call.audit, command, written));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }

@@ -1,4 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
+import { auditAclRequest } from "../audit.ts";
 import { type BlockingOptions, effectiveWait, type LogIndex, type Rpc } from "../../../core/agent/internal.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
 import {
@@ -23,7 +24,7 @@ export function performAclRequest<Request extends AclRequest>(
   request: HttpRequest,
   aclRequest: Request,
 ) {
-  return admin.perform(aclRequest, parseWriteOptions(request, agent));
+  return auditAclRequest(request.audit, aclRequest, admin.perform(aclRequest, parseWriteOptions(request, agent)));
 }
 
 export function aclJsonReply(

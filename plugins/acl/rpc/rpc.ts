@@ -1,4 +1,5 @@
 /** The methods of ACL on the server port: the call for each request, and its handler. */
+import { auditAclRequest } from "../audit.ts";
 import {
   aclTableNames,
   type Call,
@@ -110,9 +111,10 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
     encode: (result: AclResultsByRequestKind[Request["kind"]]) => Encodable,
   ): NamedHandler => [
     `ACL.${name}`,
-    async (args, { cancel, from }) => {
+    async (args, { cancel, from, audit }) => {
       const { token, consistency } = decodeQueryOptions(args);
-      return encode(await admin.perform(decode(args, from.host), { token, consistency, cancel }));
+      const request = decode(args, from.host);
+      return encode(await auditAclRequest(audit, request, admin.perform(request, { token, consistency, cancel })));
     },
   ];
   const token = (record: AclResultsByRequestKind["login"]) => encodeAclRecord("tokens", record);

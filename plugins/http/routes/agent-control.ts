@@ -1,5 +1,6 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
 
+import { agentCallersRoute } from "./agent-callers.ts";
 import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { effectiveNodeMeta } from "../../../core/config/config.ts";
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
@@ -31,6 +32,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...memberFailureEvidenceRoutes(context),
     agentPluginsRoute(context),
+    agentCallersRoute(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",

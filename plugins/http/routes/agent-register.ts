@@ -57,6 +57,7 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
     put("maintenance", async (request) => {
       const enable = parseEnableParameter(request);
+      request.audit?.targets.push({ kind: "node", name: agent.config.nodeName, action: maintenanceAction(enable) });
       await demand(context, request, () => [permissionForLocalNode(agent, "write")]);
       await local.setNodeMaintenance(enable, request.query.get("reason"), readToken(request));
     }),
@@ -106,11 +107,14 @@ async function demandService(context: ApiContext, request: HttpRequest, definiti
   };
 }
 
+const maintenanceAction = (enable: boolean): string => (enable ? "enable-maintenance" : "disable-maintenance");
+
 const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const;
 
 async function registerService(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseServiceRegistration(await readJsonBody(request));
+  request.audit?.targets.push({ kind: "service", name: definition.id || definition.name, action: "set" });
   const error = validateServiceDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
   const { query } = request;
@@ -131,6 +135,7 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
 async function registerCheck(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseCheckRegistration(await readJsonBody(request));
+  request.audit?.targets.push({ kind: "check", name: definition.id || definition.name, action: "set" });
   const error = validateCheckDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
   const permit = await demand(context, request, () => {
@@ -155,6 +160,7 @@ async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
 async function serviceMaintenance(context: ApiContext, request: HttpRequest): Promise<void> {
   const id = requirePathSuffix(request, "Missing service ID");
   const enable = parseEnableParameter(request);
+  request.audit?.targets.push({ kind: "service", name: id, action: maintenanceAction(enable) });
   refuseNamespace(request);
   const { agent } = context;
   const unknown = () => new HttpError(404, `No service registered with ID ${goQuote(id)}`);

@@ -1,5 +1,6 @@
 /** /v1/txn: several operations that succeed or fail together. */
 
+import { txnErrorCode } from "../../../core/api/audit.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
@@ -89,10 +90,13 @@ async function read(
   ops: readonly TxnOp[],
   pretty: boolean,
 ): Promise<HttpReply> {
+  const { audit } = request;
+  if (audit !== undefined) audit.isWrite = false;
   const { options } = readParameters(request, agent);
   const query = { kind: "txnRead", ops } as const;
   if (!ops.some(isTreeRead)) {
     const { meta, result } = await agent.store.read<"txnRead">(query, options);
+    if (audit !== undefined) audit.errorCode = txnErrorCode(result.errors);
     return outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty));
   }
   const { cancel = request.cancel, ...where } = options;
@@ -100,7 +104,10 @@ async function read(
     key: readCacheKey(query, where, ["http", "/v1/txn", pretty]),
     query,
     options: where,
-    render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
+    render: (result, meta) => ({
+      ...renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
+      errorCode: txnErrorCode(result.errors),
+    }),
     *renderLong(results, meta) {
       const pieces = yield* encodeUnlessLarge(results, (all, out) => jsonArrayPieces(all, resultList, pretty, out));
       if (pieces === undefined) return { reply: outcomeReply(noResults, meta(), emptyBytes), bytes: 0, isTooLarge: true };
@@ -109,6 +116,7 @@ async function read(
     },
   };
   const first = await agent.store.readShared(shared, { minIndex: 0, wait: 0, cancel });
+  if (audit !== undefined) audit.errorCode = first.rendered.errorCode;
   if (!first.rendered.isTooLarge) return first.rendered.reply;
   const { meta, rendered } = await readAsStream(agent.store, shared, {
     earlier: first.meta,
@@ -135,6 +143,7 @@ function aroundResults(meta: ReadMeta, pretty: boolean): readonly [Bytes, Bytes]
 
 interface RenderedOutcome extends HeldResult {
   readonly reply: HttpReply;
+  readonly errorCode?: string | undefined;
 }
 
 function renderedOutcome(reply: HttpReply): RenderedOutcome {

@@ -1,0 +1,211 @@
+/**
+ * Observes every request that an agent answers.
+ *
+ *   HTTP         plugins/http/observer.ts ─┐   ┌─► counts.ts: the busiest callers
+ *   RPC          rpc.ts ───────────────────┼───┼─► the log: slow requests
+ *   gRPC         plugins/grpc/server.ts ───┘   └─► audit sinks: writes and denials
+ *
+ * Counting uses the secret and the IP address as they arrive. identities.ts turns them into a token
+ * and node names only for the few requests that are reported, and when somebody asks for the counts.
+ */
+import type { BusiestCallers, FinishedRequest, RequestsApi } from "../../api/requests.ts";
+import { formatDuration } from "../../go/duration.ts";
+import { RateLimit } from "../../limits/rate-limit.ts";
+import type { AuditSink } from "../../plugin/plugin.ts";
+import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
+import { type Address, formatAddress } from "../../ports/net.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
+import { AuditDetails, type AuditEvent, type AuditTarget, type AuditToken } from "../../types/audit.ts";
+import type { Millis } from "../../types/ids.ts";
+import { oneLine } from "../../types/one-line.ts";
+import { secretCharactersMax } from "../acl/secret-map.ts";
+import { RequestCounts } from "./counts.ts";
+import { CallerIdentities, type CallerIdentitiesOptions } from "./identities.ts";
+
+const slowRequestMin: Millis = 1000;
+/** When a disk stalls, all requests are slow. A few lines show that as well as thousands. */
+const slowLogBurst = 5;
+const slowLogLinesPerSecond = 0.1;
+
+const busiestRowsMax = 20;
+/** The counts matter most when the servers are too busy to look a token up. */
+const busiestLookupTimeout: Millis = 2000;
+const auditFlushTimeout: Millis = 3000;
+
+/** Callers choose the length of names, and the number of checks in a registration. */
+const textLengthMax = 1024;
+const targetsMax = 256;
+
+export interface RequestMonitorOptions extends CallerIdentitiesOptions {
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, "log">;
+  readonly metrics: Metrics;
+  readonly hasAcls: boolean;
+}
+
+export class RequestMonitor implements RequestsApi {
+  readonly #options: RequestMonitorOptions;
+  readonly #identities: CallerIdentities;
+  readonly #counts: RequestCounts;
+  readonly #slowLogLimit: RateLimit;
+  #unloggedSlowRequests = 0;
+  #sinks: readonly AuditSink[] = [];
+  /** The events that a sink has not settled yet. Each sink limits its own queue. */
+  readonly #deliveries = new Set<Promise<void>>();
+
+  constructor(options: RequestMonitorOptions) {
+    const now = options.clock.monotonic();
+    this.#options = options;
+    this.#identities = new CallerIdentities(options);
+    this.#counts = new RequestCounts(now);
+    this.#slowLogLimit = new RateLimit(slowLogBurst, now);
+  }
+
+  /** Called when the plugins are set up, which is before the first request. */
+  auditTo(sinks: readonly AuditSink[]): void {
+    this.#sinks = sinks;
+    // An alert on the increase of a counter misses its first value.
+    if (sinks.length > 0) this.#countDropped(0);
+  }
+
+  beginWrite(secret: string | undefined): AuditDetails | undefined {
+    return this.#sinks.length === 0 ? undefined : new AuditDetails(this.#identities.tokenOf(secret));
+  }
+
+  count(from: Address | undefined, secret: string | undefined, operation: string, now: Millis): void {
+    // A secret that is too long stays invalid after the cut.
+    const key = this.#options.hasAcls ? (secret ?? "").slice(0, secretCharactersMax + 1) : undefined;
+    this.#counts.add(sourceOf(from), key, operation, now);
+  }
+
+  needsReport(duration: Millis, isWriteOrDenied: boolean): boolean {
+    return duration >= slowRequestMin || (isWriteOrDenied && this.#sinks.length > 0);
+  }
+
+  report(request: FinishedRequest): void {
+    const { audit, duration, isBlocking } = request;
+    if (duration >= slowRequestMin && !isBlocking) void this.#logSlow(request);
+
+    const isAudited = audit?.isWrite === true || outcomeOf(request) === "denied";
+    if (!isAudited || this.#sinks.length === 0) return;
+    const delivery = this.#audit(request).then(() => void this.#deliveries.delete(delivery));
+    this.#deliveries.add(delivery);
+  }
+
+  async busiestCallers(): Promise<BusiestCallers> {
+    const { clock } = this.#options;
+    const { period, requests, sources, secrets, operations } = this.#counts.top(busiestRowsMax, clock.monotonic());
+
+    // The default token is counted under two keys, and invalid tokens under many.
+    const byAccessor = new Map<string | undefined, { token: AuditToken | undefined; requests: number }>();
+    const lookups = secrets.map(async ([secret, count]) => {
+      const token = await withTimeout(clock, busiestLookupTimeout, this.#identities.tokenOf(secret)).catch(() => undefined);
+      const earlier = byAccessor.get(token?.accessorId)?.requests ?? 0;
+      byAccessor.set(token?.accessorId, { token, requests: earlier + count });
+    });
+    await Promise.all(lookups);
+
+    return {
+      period,
+      requests,
+      sources: sources.map(([address, count]) => ({ address, nodes: this.#identities.nodesAt(address), requests: count })),
+      tokens: [...byAccessor.values()].sort((one, other) => other.requests - one.requests),
+      operations: operations.map(([operation, count]) => ({ operation, requests: count })),
+    };
+  }
+
+  /** Waits a limited time until the sinks have settled all events so far. Never rejects. */
+  async flushAudit(): Promise<void> {
+    if (this.#deliveries.size === 0) return;
+    const { clock, logger } = this.#options;
+    await withTimeout(clock, auditFlushTimeout, Promise.all(this.#deliveries)).catch(() =>
+      logger.log("error", "Abandoned audit events that a sink has not written", { events: this.#deliveries.size }),
+    );
+  }
+
+  async #logSlow(request: FinishedRequest): Promise<void> {
+    const { clock, logger } = this.#options;
+    if (!this.#slowLogLimit.take(clock.monotonic(), slowLogLinesPerSecond, slowLogBurst)) {
+      this.#unloggedSlowRequests++;
+      return;
+    }
+    const suppressed = this.#unloggedSlowRequests;
+    this.#unloggedSlowRequests = 0;
+
+    const { operation, path, from, duration } = request;
+    const nodes = this.#identities.nodesAt(sourceOf(from));
+    const token = await this.#tokenOf(request);
+    const errorCode = errorCodeOf(request);
+    logger.log("warn", "Slow request", {
+      operation: oneLine(path === undefined ? operation : `${operation} ${path}`, textLengthMax),
+      duration: formatDuration(Math.round(duration)),
+      from: remoteAddressOf(from),
+      ...(nodes.length > 0 && { node: nodes.join(",") }),
+      ...(token !== undefined && { accessor_id: token.accessorId }),
+      ...(errorCode !== undefined && { error: errorCode }),
+      ...(suppressed > 0 && { suppressed }),
+    });
+  }
+
+  async #audit(request: FinishedRequest): Promise<void> {
+    const { protocol, duration, from, operation, path, datacenter, userAgent, status, audit } = request;
+    const time = this.#options.clock.wall();
+    const event: AuditEvent = {
+      time,
+      duration,
+      protocol,
+      remoteAddress: remoteAddressOf(from),
+      remoteNodes: this.#identities.nodesAt(sourceOf(from)),
+      userAgent: userAgent && cut(userAgent),
+      token: await this.#tokenOf(request),
+      operation: cut(operation),
+      path: path && cut(path),
+      datacenter: datacenter ? cut(datacenter) : undefined,
+      targets: boundedTargets(audit?.targets ?? []),
+      outcome: outcomeOf(request),
+      status,
+      errorCode: errorCodeOf(request),
+    };
+    await Promise.all(this.#sinks.map((sink) => sink(event).catch(() => this.#countDropped(1))));
+  }
+
+  #tokenOf({ audit, secret }: FinishedRequest): Promise<AuditToken | undefined> {
+    return audit?.token ?? this.#identities.tokenOf(secret);
+  }
+
+  #countDropped(events: number): void {
+    this.#options.metrics.counter("audit.dropped").add(events);
+  }
+}
+
+function sourceOf(from: Address | undefined): string {
+  if (from === undefined) return "in-process";
+  return from.host === "" ? "unix-socket" : from.host;
+}
+
+function remoteAddressOf(from: Address | undefined): string {
+  return from?.host ? formatAddress(from) : sourceOf(from);
+}
+
+/** The handler's own code is more precise than one that follows from an HTTP status. */
+function errorCodeOf({ audit, errorCode }: FinishedRequest): string | undefined {
+  return errorCode === "permission-denied" ? errorCode : (audit?.errorCode ?? errorCode);
+}
+
+function outcomeOf(request: FinishedRequest): AuditEvent["outcome"] {
+  const errorCode = errorCodeOf(request);
+  if (errorCode === undefined) return "success";
+  return errorCode === "permission-denied" ? "denied" : "failure";
+}
+
+function boundedTargets(targets: readonly AuditTarget[]): readonly AuditTarget[] {
+  const kept = targets.slice(0, targetsMax).map(({ kind, name, action, node }) => {
+    return { kind, name: cut(name), action: cut(action), ...(node !== undefined && { node: cut(node) }) };
+  });
+  const omitted = targets.length - kept.length;
+  return omitted === 0 ? kept : [...kept, { kind: "omitted", name: `${omitted} more`, action: "" }];
+}
+
+function cut(text: string): string {
+  return text.length <= textLengthMax ? text : `${text.slice(0, textLengthMax)}…`;
+}

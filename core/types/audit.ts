@@ -1,0 +1,79 @@
+/** The record of an audited request. The first three types are part of `proconsul/plugin`. */
+
+/**
+ * A finished write, or a request that was denied. It contains no secrets, stored values, query
+ * strings or error messages. The caller has chosen most of its strings, so escape them on output.
+ */
+export interface AuditEvent {
+  /** When the request finished, in milliseconds since 1970. */
+  readonly time: number;
+  /** How long the request took, in milliseconds. */
+  readonly duration: number;
+  /** "http" for the HTTP API, and "rpc" or "grpc" for the server port. */
+  readonly protocol: "http" | "rpc" | "grpc";
+  /** The peer of the connection as "ip:port", or else "unix-socket" or "in-process". */
+  readonly remoteAddress: string;
+  /** The members of the cluster that advertise this IP address. Empty if there is none. */
+  readonly remoteNodes: readonly string[];
+  /** The header `User-Agent` of an HTTP request. */
+  readonly userAgent: string | undefined;
+  /** Undefined if ACLs are off, or if the token is invalid or could not be checked. */
+  readonly token: AuditToken | undefined;
+  /** The HTTP method, such as "PUT", or the RPC method, such as "KVS.Apply". */
+  readonly operation: string;
+  /** The decoded path of an HTTP request. Parts that may be secret are replaced by "<hidden>". */
+  readonly path: string | undefined;
+  /** The datacenter that the request names, if it names one. */
+  readonly datacenter: string | undefined;
+  /** The records that a write names. It may be empty if the path or the operation says it all. */
+  readonly targets: readonly AuditTarget[];
+  /** A write that has failed with a timeout or a lost connection may still have taken effect. */
+  readonly outcome: "success" | "denied" | "failure";
+  /** The status of an HTTP response. */
+  readonly status: number | undefined;
+  /** The cause of a failure, such as "conflict" or "no-leader". Later releases may add causes. */
+  readonly errorCode: string | undefined;
+}
+
+/** The ACL token with which an audited request was made. */
+export interface AuditToken {
+  readonly accessorId: string;
+  readonly description: string;
+  /** Milliseconds since 1970. Undefined for the agent's recovery token. */
+  readonly createTime: number | undefined;
+}
+
+/** A record that an audited write names. Later releases may add kinds and actions. */
+export interface AuditTarget {
+  /** For example "key", "node", "service", "check", "session", "token" or "config-entry". */
+  readonly kind: string;
+  /** The name or ID. An ID that may grant access is cut after eight characters. */
+  readonly name: string;
+  /** For example "set", "cas", "delete" or "delete-tree". */
+  readonly action: string;
+  /** The node of a service, check or session. */
+  readonly node?: string;
+}
+
+/** Collects what only the handler of a write knows. It exists only while auditing is on. */
+export class AuditDetails {
+  /** The lookup begins before the write, because the write may delete the token. */
+  readonly token: Promise<AuditToken | undefined>;
+  readonly targets: AuditTarget[] = [];
+  /** A handler sets this to false if the request turns out to be a read. */
+  isWrite = true;
+  /** The cause of a failure, also of one that the handler reports in a successful response. */
+  errorCode: string | undefined;
+
+  constructor(token: Promise<AuditToken | undefined>) {
+    this.token = token;
+  }
+}
+
+/** So many characters identify a record, but are of no use as a credential. */
+const shownIdLength = 8;
+
+/** Cuts an ID that grants access, or in whose place people paste a secret by mistake. */
+export function shortId(id: string): string {
+  return id.length <= shownIdLength ? id : `${id.slice(0, shownIdLength)}<hidden>`;
+}

@@ -1,0 +1,124 @@
+/** Reports every HTTP request to the agent, for the audit log and for tracing load. */
+import type { RequestsApi } from "../../core/api/requests.ts";
+import type { DirectRequest } from "../../core/ports/http.ts";
+import { type AuditDetails, shortId } from "../../core/types/audit.ts";
+import type { Millis } from "../../core/types/ids.ts";
+import { isReadMethod } from "./access.ts";
+import { parseQueryString } from "./query-string.ts";
+import { inProcessAddress, type Route } from "./route.ts";
+
+/** A request's route, its decoded path, and its query string. */
+export interface RoutedTarget {
+  readonly route: Route;
+  readonly path: string;
+  readonly rawQuery: string;
+}
+
+/** Clients could send any number of other methods. */
+const knownMethods = ["GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH"];
+const noRoute = "(no route)";
+
+/** These routes use POST only because their question needs a body. */
+const readOnlyRoutes: ReadonlySet<string> = new Set([
+  "/v1/acl/rules/translate",
+  "/v1/acl/templated-policy/preview/",
+  "/v1/agent/connect/authorize",
+  "/v1/discovery-chain/",
+  "/v1/internal/acl/authorize",
+]);
+
+/** They take as long as the caller or the configuration says. */
+const waitingRoutes: ReadonlySet<string> = new Set(["/debug/pprof/", "/v1/agent/debug/", "/v1/agent/leave"]);
+const blockingParameters = ["index", "hash", "wait"];
+
+export class RequestObserver {
+  readonly #requests: RequestsApi;
+  readonly #findRoute: (request: DirectRequest) => RoutedTarget | undefined;
+  readonly #operations = new Map<Route, Map<string, string>>();
+
+  constructor(requests: RequestsApi, findRoute: (request: DirectRequest) => RoutedTarget | undefined) {
+    this.#requests = requests;
+    this.#findRoute = findRoute;
+  }
+
+  /** The name under which requests are counted, such as "GET /v1/kv/". Each is built only once. */
+  operationOf(route: Route | undefined, method: string): string {
+    if (route === undefined) return noRoute;
+    let byMethod = this.#operations.get(route);
+    if (byMethod === undefined) {
+      byMethod = new Map(knownMethods.map((known) => [known, `${known} ${route.path}`]));
+      this.#operations.set(route, byMethod);
+    }
+    return byMethod.get(method) ?? noRoute;
+  }
+
+  /** Call this before the route runs. Returns undefined for a read, and if auditing is off. */
+  onRequest(method: string, route: Route | undefined, secret: string | undefined): AuditDetails | undefined {
+    return isWrite(method, route) ? this.#requests.beginWrite(secret) : undefined;
+  }
+
+  /** Takes no object, because every read calls it. `begun` and `now` are monotonic. */
+  onFinished(
+    request: DirectRequest,
+    operation: string,
+    secret: string | undefined,
+    status: number,
+    begun: Millis,
+    now: Millis,
+    audit?: AuditDetails,
+  ): void {
+    const from = request.from === inProcessAddress ? undefined : request.from;
+    this.#requests.count(from, secret, operation, now);
+    if (!this.#requests.needsReport(now - begun, audit !== undefined || status === 403 || status === 401)) return;
+
+    const target = this.#findRoute(request);
+    const query = parseQueryString(target?.rawQuery ?? "");
+    const mayBlock = !isWrite(request.method, target?.route) && blockingParameters.some((name) => query?.has(name));
+    this.#requests.report({
+      protocol: "http",
+      operation: request.method,
+      // Without a route, nothing tells which parts of the path are secret.
+      path: target === undefined ? "<hidden>" : redactedPath(target),
+      datacenter: query?.get("dc") || query?.get("datacenter"),
+      from,
+      secret,
+      userAgent: request.header("user-agent"),
+      duration: now - begun,
+      isBlocking: mayBlock || waitingRoutes.has(target?.route.path ?? ""),
+      audit,
+      status,
+      errorCode: errorCodeOfStatus(status),
+    });
+  }
+}
+
+function isWrite(method: string, route: Route | undefined): boolean {
+  return !isReadMethod(method) && !readOnlyRoutes.has(route?.path ?? "");
+}
+
+function errorCodeOfStatus(status: number): string | undefined {
+  if (status < 400) return undefined;
+  if (status === 401 || status === 403) return "permission-denied";
+  if (status === 429) return "rate-limited";
+  return status < 500 ? "bad-request" : "internal";
+}
+
+/** In the legacy ACL API, the ID of a token is its secret. The other routes have no name. */
+const routesWithSecret = /^\/v1\/acl\/(?:$|destroy\/|info\/|clone\/|rules\/translate\/)/;
+/** The ID of a session or query can grant access. Secrets get pasted in place of the other two. */
+const routesWithSensitiveId = /^\/v1\/(?:session\/(?:destroy|renew|info)|query|acl\/token|operator\/invites)\/$/;
+const suffixAfterId = /\/(?:clone|execute|explain)$/;
+/** Anything else after /v1/agent/token/ may be the secret itself. */
+const agentTokenKind = /^[a-z_]{0,32}$/;
+
+function redactedPath({ route, path }: RoutedTarget): string {
+  const rest = path.slice(route.path.length);
+  if (rest === "") return path;
+
+  const isUnknownTokenKind = route.path === "/v1/agent/token/" && !agentTokenKind.test(rest);
+  if (isUnknownTokenKind || routesWithSecret.test(route.path)) return `${route.path}<hidden>`;
+  if (!routesWithSensitiveId.test(route.path)) return path;
+
+  const suffix = suffixAfterId.exec(rest)?.[0] ?? "";
+  return route.path + shortId(rest.slice(0, rest.length - suffix.length)) + suffix;
+}
