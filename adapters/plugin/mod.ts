@@ -37,6 +37,10 @@ export type { Task } from "./extensions/tasks.ts";
 
 export type { AuditEvent, AuditTarget, AuditToken } from "../../core/types/audit.ts";
 
+// Warnings.
+
+export type { PluginWarning, PluginWarnings } from "./extensions/warnings.ts";
+
 // Commands.
 
 export {

@@ -23,6 +23,7 @@ import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { StringMap } from "../types/json.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import type { MembersOptions } from "./members/members.ts";
 
 export interface Role {
@@ -97,6 +98,7 @@ export interface RoleOptions {
   readonly denials: DenialLog;
   readonly requests: RequestsApi;
   readonly cacheBudget: CacheBudget;
+  readonly warnings: WarningSink;
   /** Undefined for an agent without a network. */
   readonly createPool: MembersOptions["createPool"];
   readonly logger: Logger;
