@@ -420,6 +420,7 @@ export class Catalog {
     this.#offset = Math.max(this.#offset, outcome.lastIndex - this.#logIndex);
     outcome.tables.lastIndex = this.lastIndex;
     outcome.tables.changes.beginAt(this.lastIndex, this.#tables.changes);
+    outcome.tables.changes.addRestore(this.#tables.changes);
     outcome.tables.bump(topics.restore, this.lastIndex);
     pruneKvHistory(outcome.tables);
     this.#tables = outcome.tables;

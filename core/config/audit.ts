@@ -2,7 +2,7 @@
 import { goQuote } from "../go/text.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Settings } from "./schema/decode.ts";
-import type { Values } from "./values.ts";
+import type { Values } from "./schema/values.ts";
 
 export interface AuditConfig {
   readonly isEnabled: boolean;

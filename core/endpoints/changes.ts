@@ -152,7 +152,7 @@ const codecs: { readonly [Kind in ChangeKind]: Codec<RecordByChangeKind[Kind]> }
 
 function encodeChange(item: RetentionHorizon | Change): Struct {
   const head = { Kind: item.kind, Time: Math.floor(item.time) };
-  if (item.kind === "horizon") return head;
+  if (item.kind === "horizon") return { ...head, ...(item.restores && { Restores: item.restores.map(Math.floor) }) };
   const [encode] = codecs[item.kind] as Codec<object>;
   const { id, index, isState, before, after } = item;
   return {
@@ -167,7 +167,7 @@ function encodeChange(item: RetentionHorizon | Change): Struct {
 
 function decodeChange(fields: Fields): RetentionHorizon | Change {
   const [kind, time] = [fields.text("Kind"), fields.unsigned("Time")];
-  if (kind === "horizon") return { kind, time };
+  if (kind === "horizon") return { kind, time, ...(fields.has("Restores") && { restores: fields.list("Restores").map(Number) }) };
   if (!Object.hasOwn(codecs, kind)) throw rejected(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
   const [, decode] = codecs[kind as ChangeKind];
   const [before, after] = [optionalStructField(fields, "Before"), optionalStructField(fields, "After")].map(

@@ -24,6 +24,7 @@ export const sections: readonly { readonly title: string; readonly commands: rea
     commands: [
       "console",
       "doctor",
+      "top",
       "members",
       "invite",
       "join",

@@ -29,6 +29,8 @@ export interface Call {
   header(name: string): string;
   /** Aborted when the client cancels the call, or is gone. */
   readonly cancel: Cancel;
+  /** The token of the call's header. A method whose request has the token replaces it. */
+  token: string;
   /** Sends {@link frameMessage} messages, and waits while the client does not read. */
   send(frames: Bytes, headers?: Http2Headers): Promise<void>;
 }

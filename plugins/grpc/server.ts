@@ -1,5 +1,5 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
+import { type Address, anonymousToken, errorCodeOf, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
   AgentError,
   type ByteStream,
@@ -11,7 +11,7 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
+import { type Call, tokenHeader, contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
 import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
@@ -50,8 +50,8 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
 
   async function call(
     stream: Http2ServerStream,
-    client: string,
-    send: Parameters<GrpcMethodHandler>[0]["send"],
+    client: Address,
+    send: Call["send"],
   ): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
@@ -59,12 +59,35 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     const method = methods.get(header(":path"));
     if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
     // All methods are reads, except this one for operators, which Consul does not limit either.
-    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client);
+    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client.host);
     const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
-    return method({ request, header, cancel: stream.cancel, send });
+    return runAndObserve(header(":path"), method, client, { request, header, cancel: stream.cancel, token: header(tokenHeader), send });
   }
 
-  async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {
+  /** Reports a call for the audit log and for tracing load. All methods but one are streams or wait. */
+  async function runAndObserve(operation: string, method: GrpcMethodHandler, from: Address, call: Call): Promise<Status> {
+    const { requests } = agent;
+    const begun = clock.monotonic();
+    const isWrite = operation === transferLeaderPath;
+    const audit = isWrite ? requests.beginWrite(call.token || anonymousToken.secret) : undefined;
+    let errorCode: string | undefined;
+    try {
+      const status = await method(call);
+      if (status.message.startsWith("Permission denied")) errorCode = "permission-denied";
+      return status;
+    } catch (error) {
+      errorCode = errorCodeOf(error);
+      throw error;
+    } finally {
+      const now = clock.monotonic();
+      const duration = now - begun;
+      const secret = call.token || anonymousToken.secret;
+      requests.count(from, secret, operation, now);
+      requests.report({ protocol: "grpc", operation, from, secret, duration, isBlocking: !isWrite, audit, errorCode });
+    }
+  }
+
+  async function handleStream(stream: Http2ServerStream, client: Address): Promise<void> {
     let sending: Promise<void> | undefined;
     const status = await call(stream, client, (frames, headers = []) => {
       if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
@@ -86,7 +109,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
       streamsMax: callsPerConnectionMax,
       headerBytesMax,
       headTimeout: exchangeTimeout,
-      handleRequest: (stream) => handleStream(stream, connection.remote.host),
+      handleRequest: (stream) => handleStream(stream, connection.remote),
     }).closed;
     if (error !== undefined) throw new Error(`closed a gRPC connection: ${error.message}`);
   };

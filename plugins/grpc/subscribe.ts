@@ -81,6 +81,7 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
     const request = decodeMessage(subscribeRequest, call.request);
     const subject = subjectOf(request);
     const [datacenter, token, index] = [request.text("Datacenter"), request.text("Token"), request.uint64("Index")];
+    call.token = token;
     const writer = writerOf(call, index > 0);
     if (datacenter !== "" && datacenter !== own) {
       const options = { consistency: "default", datacenter, token: await tokenForRemote(acl, token) } as const;

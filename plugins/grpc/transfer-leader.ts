@@ -8,7 +8,7 @@ import {
   type WriteOptions,
 } from "../../core/agent/internal.ts";
 import { callUnary, type Dialer } from "./client.ts";
-import { frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
+import { frameMessage, type GrpcMethodHandler, ok } from "./grpc.ts";
 import { transferLeaderRequest, transferLeaderResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";
 
@@ -17,7 +17,7 @@ export const transferLeaderPath = "/hashicorp.consul.internal.operator.OperatorS
 export function transferLeaderMethod(acl: AclApi, cluster: Pick<ClusterApi, "transferLeadership">): GrpcMethodHandler {
   return async (call) => {
     const id = decodeMessage(transferLeaderRequest, call.request).text("ID");
-    const token = call.header(tokenHeader);
+    const { token } = call;
     await requirePermissions(acl, token, permissionsTo.operate);
     await cluster.transferLeadership(id || undefined, { token });
     await call.send(frameMessage(encodeMessage(transferLeaderResponse, { Success: true })));

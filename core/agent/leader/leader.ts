@@ -296,7 +296,9 @@ export class Leader {
    * are compared again. The agents send what has changed since the snapshot.
    */
   #startAfresh(): void {
-    const { logger, members } = this.#options;
+    const { logger, members, raft } = this.#options;
+    // The history takes the time of the restore from this entry, or else from the next leader's.
+    raft.write(this.#barrier()).catch(() => {});
     this.#tendState();
     this.#reconciliation.onRestore();
     members.announceRestore();

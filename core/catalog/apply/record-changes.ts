@@ -18,6 +18,7 @@ import { topics } from "../tables/watch.ts";
 export function recordChanges(tables: Tables, rows: RowLookup): void {
   const { effects, changes, history, lastIndex, now } = tables;
   if (changes.removalLog === undefined && tables.acl.policies.size > 0) changes.removalLog = RemovalLog.after(lastIndex);
+  changes.dateRestore(lastIndex, now);
   if (effects.length === 0) return;
   for (let position = 0; position < effects.length; position++) {
     const effect = effects[position] as RecordChange;
@@ -58,8 +59,8 @@ export function applyLeaderAndRetention(tables: Tables, { leadership }: BarrierC
   const hasNewLimits = !deepEqual(changes.retention, leadership.retention);
   changes.retention = leadership.retention;
   if (hasNewLimits) pruneKvHistory(tables);
-  if (changes.leader?.term === leadership.leader.term) return;
   tables.now = leadership.time;
+  if (changes.leader?.term === leadership.leader.term) return;
   tables.note({ kind: "leader", before: changes.leader, after: leadership.leader });
   changes.leader = leadership.leader;
 }

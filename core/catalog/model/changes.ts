@@ -76,6 +76,8 @@ export type Change = RecordChange<ChangeKind> & {
 export interface RetentionHorizon {
   readonly kind: "horizon";
   readonly time: LeaderTime;
+  /** When the latest snapshots were restored, oldest first. Absent if none was. */
+  readonly restores?: readonly LeaderTime[];
 }
 
 /** The log keeps these kinds apart. A `tree` counts as a `key`. */

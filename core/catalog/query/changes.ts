@@ -78,6 +78,7 @@ export function evaluateLongChangeList(tables: Tables, query: ChangesQuery, resu
   const tracks = kinds.map((kind) => tables.changes.tracks[kind]);
   const latest = nonZeroIndex(tables.lastIndex);
   const time = Math.max(tables.changes.firstTime, ...tracks.map(({ queue }) => queue.horizonTime));
+  const restores = tables.changes.restores.filter((restoredAt) => restoredAt > 0);
   const source = needsReset(tables, query, kinds)
     ? state(tables, query, kinds, latest, resultFilter)
     : logged(tables, query, kinds, resultFilter);
@@ -87,7 +88,7 @@ export function evaluateLongChangeList(tables: Tables, query: ChangesQuery, resu
     invalidationTopics: [topics.applied],
     *items() {
       let index = waits ? Math.min(nonZeroIndex(after.index), latest) : latest;
-      yield { kind: "horizon", time };
+      yield { kind: "horizon", time, ...(restores.length > 0 && { restores }) };
       for (const change of source.changes) {
         if (change !== undefined) index = latest;
         yield withoutValues === true && change?.kind === "key" ? emptied(change) : change;

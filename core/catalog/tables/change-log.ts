@@ -30,6 +30,8 @@ const changeBytes = 256;
  */
 const milestoneShare = 1 / 16;
 
+const restoresMax = 16;
+
 /** The state of the log besides its changes, as a snapshot holds it. */
 export interface ChangeLogMetadata {
   readonly retention: Retention;
@@ -39,6 +41,7 @@ export interface ChangeLogMetadata {
   /** In the order of `loggedKinds`. */
   readonly horizons: readonly (readonly [index: LogIndex, time: LeaderTime])[];
   readonly removalLog?: SavedRemovals;
+  readonly restores?: readonly LeaderTime[];
 }
 
 interface Track {
@@ -62,6 +65,11 @@ export class ChangeLog {
   lastTime: LeaderTime = 0;
   /** These outlast the changes, whatever the retention. */
   removalLog: RemovalLog | undefined;
+  /**
+   * The times of the latest restores of an operator's snapshot, oldest first. They outlast further
+   * restores. The last one is 0 until a command with a time has followed it.
+   */
+  restores: readonly LeaderTime[] = [];
   readonly tracks: Readonly<Record<LoggedKind, Track>>;
   readonly #queues: readonly ChangeQueue[];
   readonly #watches: Watches;
@@ -137,13 +145,31 @@ export class ChangeLog {
     this.restoreHead({ retention, leader, firstTime: 0, lastTime, horizons: loggedKinds.map(() => [index, lastTime]) });
   }
 
+  /** Notes that this state has replaced that of `earlier`. */
+  addRestore(earlier: ChangeLog): void {
+    this.restores = [...earlier.restores.filter((time) => time > 0), 0].slice(-restoresMax);
+  }
+
+  /** The command that ends a restore has no time, and earlier releases would refuse one. */
+  dateRestore(index: LogIndex, time: LeaderTime): void {
+    if (this.restores.at(-1) !== 0 || time === 0) return;
+    this.restores = [...this.restores.slice(0, -1), time];
+    // Waiting readers get an empty answer that has the new list.
+    this.tracks.leader.milestone = index;
+    this.#watches.touch(this.tracks.leader.milestoneTopic);
+  }
+
   /** The log of this moment, for a snapshot. Must be released. */
   freeze(): { readonly head: ChangeLogMetadata; changes(): Iterable<LoggedChange>; release(): void } {
     const { retention, leader, firstTime, lastTime } = this;
     const horizons = this.#queues.map(({ horizon, horizonTime }) => [horizon, horizonTime] as const);
     const queues = this.#queues.map((queue) => queue.freeze());
+    const optional = {
+      ...(this.removalLog && { removalLog: this.removalLog.save() }),
+      ...(this.restores.length > 0 && { restores: this.restores }),
+    };
     return {
-      head: { retention, leader, firstTime, lastTime, horizons, ...(this.removalLog && { removalLog: this.removalLog.save() }) },
+      head: { retention, leader, firstTime, lastTime, horizons, ...optional },
       *changes() {
         for (const queue of queues) for (let position = 0; position < queue.length; position++) yield queue.at(position);
       },
@@ -153,7 +179,8 @@ export class ChangeLog {
     };
   }
 
-  restoreHead({ retention, leader, firstTime, lastTime, horizons, removalLog }: ChangeLogMetadata): void {
+  restoreHead({ retention, leader, firstTime, lastTime, horizons, removalLog, restores = [] }: ChangeLogMetadata): void {
+    this.restores = restores;
     this.removalLog = removalLog && new RemovalLog(removalLog);
     this.retention = retention;
     this.leader = leader;

@@ -2,7 +2,7 @@
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { escapeUnprintable } from "../../../core/go/text.ts";
 import { openApi } from "../api/api.ts";
-import { type Fields, fieldText, recordListOf, recordOf } from "../api/fields.ts";
+import { type Fields, fieldsOf, fieldText, recordListOf, textOf } from "../api/fields.ts";
 import { orFailWithNotFoundHint } from "../api/repair.ts";
 import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, printLine, refuseArguments } from "../command.ts";
@@ -29,7 +29,7 @@ then that node's agent. With ACLs, the token needs agent:read. Node names need n
       throw new CommandError(`Invalid format "${flags.format}": use pretty or json`);
 
     const api = await openApi(call);
-    const callers = recordOf(await orFailWithNotFoundHint("Error listing callers", api.getJson("/v1/agent/callers", {})));
+    const callers = fieldsOf(await orFailWithNotFoundHint("Error listing callers", api.getJson("/v1/agent/callers", {})));
 
     if (flags.format === "json") printLine(context, indentJson(jsonInInsertionOrder(callers)));
     else printLine(context, formatCallers(callers));
@@ -53,16 +53,11 @@ function formatCallers(callers: Fields): string {
 
   return [
     `Requests in the last ${seconds} s: ${total}`,
-    ...table("Sources", ["Node", "Address"], (row) => [nodesOf(row), fieldText(row, "Address")]),
+    ...table("Sources", ["Node", "Address"], (row) => [textOf(row["Nodes"]), fieldText(row, "Address")]),
     ...table("Tokens", ["Accessor ID", "Description"], (row) => [
       fieldText(row, "AccessorID") || "(invalid or unchecked)",
       fieldText(row, "Description"),
     ]),
     ...table("Operations", ["Operation"], (row) => [fieldText(row, "Operation")]),
   ].join("\n\n");
-}
-
-function nodesOf(source: Fields): string {
-  const nodes = source["Nodes"];
-  return Array.isArray(nodes) ? nodes.join(",") : "";
 }

@@ -1,5 +1,6 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
 
+import type { RetentionHorizon } from "../../../core/catalog/model/changes.ts";
 import { type ChangeBatch, type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
@@ -88,7 +89,7 @@ function readSelection(query: QueryValues): ChangeSelection {
 
 /** The changes of one answer, written. */
 interface Batch extends SharedBody, HeldResult {
-  readonly horizon: LeaderTime;
+  readonly horizon: RetentionHorizon;
 }
 /** Adds the encoded changes to `out`, and returns that. */
 type Write = (changes: Iterable<Change | undefined>, out: Bytes[]) => Steps<Bytes[]>;
@@ -96,18 +97,18 @@ type Items = Iterable<ResultItemOf<"changes"> | undefined>;
 type ReaderOptions = Omit<ChangeReadContext<Batch>, "renderKey" | "render">;
 
 function* batchOf(items: Items, write: Write): Steps<Batch> {
-  let horizon = 0;
-  const changes = changesIn(items, (time) => {
-    horizon = time;
+  let horizon: RetentionHorizon = { kind: "horizon", time: 0 };
+  const changes = changesIn(items, (found) => {
+    horizon = found;
   });
   const pieces = yield* encodeUnlessLarge(changes, write);
   const body = yield* concatInTurns(pieces ?? []);
   return { body, gzip: undefined, bytes: 2 * body.length, horizon, isTooLarge: pieces === undefined };
 }
 
-function* changesIn(items: Items, onHorizon?: (time: LeaderTime) => void): Generator<Change | undefined> {
+function* changesIn(items: Items, onHorizon?: (horizon: RetentionHorizon) => void): Generator<Change | undefined> {
   for (const item of items) {
-    if (item?.kind === "horizon") onHorizon?.(item.time);
+    if (item?.kind === "horizon") onHorizon?.(item);
     else yield item;
   }
 }
@@ -121,8 +122,10 @@ function streamBatch({ store, cancel }: ReaderOptions, { request, meta }: Change
 }
 
 function headersOf({ meta, rendered: { horizon } }: CachedResult<Batch>): readonly string[] {
-  const since = horizon > 0 ? ["X-Consul-Changes-Since", formatLocalTimestamp(horizon, utc)] : [];
-  return [...metaHeaders(meta), ...since, "Cache-Control", "no-store"];
+  const format = (time: LeaderTime): string => formatLocalTimestamp(time, utc);
+  const since = horizon.time > 0 ? ["X-Consul-Changes-Since", format(horizon.time)] : [];
+  const restores = horizon.restores === undefined ? [] : ["X-Consul-Restores", horizon.restores.map(format).join(", ")];
+  return [...metaHeaders(meta), ...since, ...restores, "Cache-Control", "no-store"];
 }
 
 async function list(

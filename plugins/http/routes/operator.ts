@@ -43,6 +43,7 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
       "Bad request: Must specify either ?id with the server's ID or ?address with IP:port of peer to remove",
     );
   if (byId && byAddress) throw new HttpError(400, "Bad request: Must specify only one of ?id or ?address");
+  request.audit?.targets.push({ kind: "server", name: query.get(byId ? "id" : "address"), action: "delete" });
   const where = await authorizeRequest(agent, readParameters(request, agent).options, permissionsTo.operate);
   const peer = (await agent.cluster.raftServers({ ...where, consistency: "default" })).find((server) =>
     byId ? server.id === query.get("id") : server.address === query.get("address"),

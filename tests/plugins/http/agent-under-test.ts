@@ -4,6 +4,7 @@
  * tests/cases/http was recorded.
  */
 
+import { RequestMonitor } from "../../../core/agent/requests/requests.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
@@ -107,6 +108,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     version: "1.8.7",
     store: Object.assign(store, { counted: <Result>(call: () => Promise<Result>) => call() }),
     cache: new AgentCache({ store, clock, random, tokens, acl: disabledAclApi, metrics: silentMetrics, config: () => config }),
+    requests: new RequestMonitor({ clock, logger, metrics: silentMetrics, hasAcls: false, acl: () => disabledAclApi, members: () => [] }),
     local,
     cluster: createCluster(),
     autopilot: { configuration: notServed, configure: notServed, health: notServed },

@@ -2,6 +2,7 @@
  * The agent behind the page, whichever datacenter is chosen.
  *
  *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
+ *   callers.tsx   its busiest callers
  *   plugins.tsx   its plugins
  *   log.tsx       its log; log-stream.ts follows it
  */
@@ -17,6 +18,7 @@ import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
 import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
 import { HealthIcon, LoadingOrError, Time } from "../parts/parts.ts";
+import { Callers } from "./callers.tsx";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";
@@ -41,6 +43,7 @@ export function Page() {
       {metrics.data ? (
         <div class="stack">
           <Charts metrics={metrics.data} />
+          <Callers />
           <div class="cols even level">
             <Certificates metrics={metrics.data} />
             <Releases />

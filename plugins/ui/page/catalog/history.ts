@@ -22,6 +22,8 @@ interface Memory {
   readonly changes: readonly Change[];
   /** No change after this time is missing. */
   readonly knownFrom: number;
+  /** The restores of snapshots, oldest first. Each has erased the changes before it. */
+  readonly restores: readonly Change[];
 }
 
 async function readChanges(response: Response, before: Memory | undefined): Promise<Memory> {
@@ -32,7 +34,13 @@ async function readChanges(response: Response, before: Memory | undefined): Prom
     throw new Error("The change history has to be read again");
   const changes = before ? all : afterReset.slice(-changesMax);
   const told = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
-  return { changes, knownFrom: changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now() };
+  const knownFrom = changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now();
+  return { changes, knownFrom, restores: restoresOf(response) };
+}
+
+function restoresOf({ headers }: Response): readonly Change[] {
+  const times = headers.get("X-Consul-Restores")?.split(", ") ?? [];
+  return times.map((Time) => ({ ID: `restore-${Time}`, Index: 0, Time, Kind: "restore", Before: null, After: null }));
 }
 
 /** `kind` is a list with commas. */

@@ -22,6 +22,8 @@ export type Change = { readonly ID: string; readonly Index: number; readonly Tim
   | Of<"session", { readonly ID: string; readonly Name: string; readonly Node: string }>
   | Of<"tree", { readonly Prefix: string }>
   | Of<"reset", never>
+  /** Made from the header X-Consul-Restores. */
+  | Of<"restore", never>
 );
 
 /** Times are milliseconds. `to` is infinite while it lasts. */

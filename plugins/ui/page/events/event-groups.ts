@@ -34,11 +34,12 @@ type Verb =
   | "locked"
   | "released"
   | "began"
-  | "ended";
+  | "ended"
+  | "restored";
 
 interface EventDescription {
-  readonly topic: (typeof topics)[number];
-  readonly subject: "service" | "node" | "key" | "session";
+  readonly topic: (typeof topics)[number] | "restore";
+  readonly subject: "service" | "node" | "key" | "session" | "snapshot";
   readonly name: string;
   readonly verb: Verb;
   readonly node?: string;
@@ -151,6 +152,8 @@ function describeChange({ Kind, Before, After, Time }: Change, failingSince: Fai
     }
     case "tree":
       return { topic: "keys", subject: "key", name: `${(After ?? Before)!.Prefix}*`, verb: "deleted" };
+    case "restore":
+      return { topic: "restore", subject: "snapshot", name: "", verb: "restored" };
     case "leader":
       return After ? { topic: "leader", subject: "node", name: After.Node, verb: "leads", term: After.Term } : undefined;
     default:

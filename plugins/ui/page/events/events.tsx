@@ -25,7 +25,8 @@ export const Page = () => <WithCatalog>{(catalog) => <Events catalog={catalog} /
 function Events({ catalog }: { catalog: Catalog }) {
   const observes = apiExtensionSupport.value.changes === false;
   const observed = useObserved(observes ? catalog : undefined);
-  const latest = useChanges("node,service,check,session,key,leader")?.changes ?? observed;
+  const history = useChanges("node,service,check,session,key,leader");
+  const latest = useMemo(() => history && [...history.restores, ...history.changes], [history]) ?? observed;
   const [paused, setPaused] = useState<typeof latest>();
   const changes = paused ?? latest;
   const groups = useMemo(() => eventGroupsOf(changes ?? []), [changes]);
@@ -112,7 +113,10 @@ function matcher(about: string, topic: string, { services }: Catalog): (group: E
   const isOnTopic = (group: EventGroup): boolean =>
     group.topic === topic || (topic === "health" && group.turn !== undefined) || group.consequences.some(isOnTopic);
   const isCarrier = ({ subject, turn, name }: EventGroup) => subject === "node" && turn !== undefined && carriers.has(name);
-  return (group) => (topic === "" || isOnTopic(group)) && (isCarrier(group) || words.every((word) => mentions(group, word)));
+  // A restore may have changed anything, so every filter shows it.
+  return (group) =>
+    group.topic === "restore" ||
+    ((topic === "" || isOnTopic(group)) && (isCarrier(group) || words.every((word) => mentions(group, word))));
 }
 
 function Nothing({ about, isFiltered }: { about: string; isFiltered: boolean }) {

@@ -13,6 +13,7 @@ import { t } from "./messages.ts";
 
 const consequencesMax = 6;
 const pageOf = { service: "services", node: "nodes", key: "kv", session: "locks" } as const;
+const iconOf = { ...pageOf, snapshot: "import" } as const;
 
 interface LineProps {
   readonly group: EventGroup;
@@ -25,7 +26,7 @@ interface LineProps {
 
 export function EventGroupRow({ group, isNew, end, loss }: LineProps) {
   const { at, turn, topic, subject, node, term } = group;
-  const detail = term === undefined ? group.detail : t.term(term);
+  const detail = subject === "snapshot" ? t.restoreEffect : term === undefined ? group.detail : t.term(term);
   return (
     <li class={isNew ? "new" : ""}>
       <Time at={at}>{timeText(at, "seconds")}</Time>
@@ -37,7 +38,7 @@ export function EventGroupRow({ group, isNew, end, loss }: LineProps) {
             <HealthIcon health={turn[1]} spoken />
           </>
         ) : (
-          <Icon class="i big" name={topic === "leader" ? "crown" : pageOf[subject]} />
+          <Icon class="i big" name={topic === "leader" ? "crown" : iconOf[subject]} />
         )}
       </span>
       <div>
@@ -73,6 +74,7 @@ function Sentence({ group: { subject, name, verb, node = "", lasted } }: { group
 }
 
 function Name({ subject, name }: Pick<EventGroup, "subject" | "name">) {
+  if (subject === "snapshot") return <b>{t.snapshot}</b>;
   if (subject === "key")
     return (
       <a href={keyHref(name)}>

@@ -1,0 +1,40 @@
+/** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
+import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
+import type { Plugin } from "../plugin/plugin.ts";
+
+export const auditFeature: InternalPlugin = {
+  kind: "internal",
+  name: "audit",
+  setup: async (context) => (context.agent.config.audit.isEnabled ? setUp(context) : {}),
+};
+
+/** Most agents have no audit log, and need not load the stable interface. */
+async function setUp(context: InternalContext<undefined>): Promise<Lifecycle> {
+  const { agent, runtime } = context;
+  const { auditPlugin } = await import("../../plugins/audit/plugin.ts");
+  const { PluginInstance, requiredPluginError } = await import("../plugin/instance.ts");
+  const { StatusTracker } = await import("../plugin/support/status.ts");
+
+  const status = new StatusTracker({ name: auditPlugin.name, source: "built-in" }, runtime);
+  status.isRequired = true;
+  const instance = new PluginInstance({
+    plugin: auditPlugin as Plugin,
+    config: agent.config.audit,
+    token: "",
+    status,
+    clock: runtime.clock,
+    requireFeature() {},
+    onFatal() {},
+  });
+
+  const lifecycle = await instance.setup(context);
+  return {
+    ...lifecycle,
+    async start() {
+      await lifecycle.start?.();
+      // This wait is limited, so a disk that hangs does not keep the agent from starting.
+      await instance.waitUntilRunning();
+      if (status.state === "failed") throw requiredPluginError(status);
+    },
+  };
+}
