@@ -1,17 +1,19 @@
 /** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
+import type { AuditConfig } from "../../core/config/audit.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 
-export const auditFeature: InternalPlugin = {
-  kind: "internal",
-  name: "audit",
-  setup: async (context) => (context.agent.config.audit.isEnabled ? setUp(context) : {}),
-};
+/** Most agents have no audit log, and load neither the plugin nor the stable interface. */
+export function auditFeature(load: () => Promise<{ readonly auditPlugin: Plugin<AuditConfig> }>): InternalPlugin {
+  return {
+    kind: "internal",
+    name: "audit",
+    setup: async (context) => (context.agent.config.audit.isEnabled ? setUp(context, (await load()).auditPlugin) : {}),
+  };
+}
 
-/** Most agents have no audit log, and need not load the stable interface. */
-async function setUp(context: InternalContext<undefined>): Promise<Lifecycle> {
+async function setUp(context: InternalContext<undefined>, auditPlugin: Plugin<AuditConfig>): Promise<Lifecycle> {
   const { agent, runtime } = context;
-  const { auditPlugin } = await import("../../plugins/audit/plugin.ts");
   const { PluginInstance, requiredPluginError } = await import("../plugin/instance.ts");
   const { StatusTracker } = await import("../plugin/support/status.ts");
 

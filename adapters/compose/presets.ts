@@ -11,7 +11,7 @@ import type { Preset } from "./embed.ts";
 // biome-ignore format: one line for each plugin
 const loaders: Readonly<Record<string, () => Promise<AnyPlugin | false>>> = {
   telemetry: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_TELEMETRY && (await import("../../plugins/telemetry/plugin.ts")).telemetryPlugin,
-  audit: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_AUDIT && (await import("./audit.ts")).auditFeature,
+  audit: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_AUDIT && (await import("./audit.ts")).auditFeature(() => import("../../plugins/audit/plugin.ts")),
   acl: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_ACL && (await import("../../plugins/acl/plugin.ts")).aclPlugin,
   connect: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_CONNECT && (await import("../../plugins/connect/plugin.ts")).connectPlugin,
   follow: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_FOLLOW && (await import("../../plugins/follow/plugin.ts")).followPlugin,

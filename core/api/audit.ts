@@ -1,6 +1,6 @@
 /** Names the targets of commands for the audit log. Values and secrets are never copied. */
 import type { Command, CommandResult, KvOp, TxnOp } from "../catalog/model/commands.ts";
-import type { IntentionEnds } from "../catalog/model/connect-records.ts";
+import type { IntentionEnds } from "../connect/intentions.ts";
 import { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
 import { unreachable } from "../types/errors.ts";
 

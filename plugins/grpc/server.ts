@@ -1,6 +1,7 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { type Address, anonymousToken, errorCodeOf, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
+import { anonymousToken, errorCodeOf, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
+  type Address,
   AgentError,
   type ByteStream,
   type Bytes,

@@ -114,8 +114,8 @@ module.exports = {
     ),
     rule(
       "only the presets import an optional plugin",
-      { pathNot: `${inOptional}|^adapters/compose/(presets|features)[.]ts$` },
-      { path: inOptional },
+      { pathNot: `${inOptional}|${inStableOnly}|^adapters/compose/(presets|features)[.]ts$` },
+      { path: `${inOptional}|${inStableOnly}` },
     ),
     rule(
       "bootstrap has one entry",

@@ -58,7 +58,7 @@ const layers = {
   ],
   agent: [
     ["core/agent/acl", "core/agent/checks"],
-    ["core/agent/cache", "core/agent/events", "core/agent/members"],
+    ["core/agent/cache", "core/agent/events", "core/agent/members", "core/agent/requests"],
     ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
     ["core/agent/client", "core/agent/server/raft", "core/agent/server/subscriptions"],
     ["core/agent/server"],

@@ -7,6 +7,7 @@ import { waitFor } from "../support/wait-limit.ts";
 
 const guides = [
   "acl",
+  "audit-log",
   "auto-join",
   "changes",
   "config-entries",

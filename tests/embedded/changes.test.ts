@@ -1,4 +1,5 @@
 /** Changes and history through `createAgent`. */
+import { waitFor } from "../support/wait-limit.ts";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { text } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -93,5 +94,26 @@ describe("agent.changes()", () => {
     await put(client, "kv/other");
     await client.stop();
     assert.equal((await waiting).done, true);
+  });
+});
+
+describe("restores in /v1/changes", () => {
+  it("X-Consul-Restores lists the time of each restore, also at a client agent and after a later restore", async () => {
+    await using server = await createAgent();
+    await using client = await createAgent({ config: { node_name: "c", server: false, retry_join: [server.joinAddress] } });
+    const restores = async (agent: AgentHandle) => (await agent.fetch("/v1/changes")).headers.get("X-Consul-Restores")?.split(", ") ?? [];
+    assert.deepEqual(await restores(server), []);
+
+    const body = await (await server.fetch("/v1/snapshot")).arrayBuffer();
+    for (const count of [1, 2]) {
+      const before = Date.now();
+      await server.fetch("/v1/snapshot", { method: "PUT", body });
+      const times = await waitFor(
+        () => restores(client),
+        ({ length }) => length === count,
+      );
+      assert.ok(Date.parse(times.at(-1) ?? "") >= before);
+      assert.deepEqual(await restores(server), times);
+    }
   });
 });

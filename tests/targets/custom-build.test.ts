@@ -248,6 +248,7 @@ describe("`consul build` in a project", () => {
     it("an executable rejects each setting and command that needs a left-out feature, including acl.enabled", async () => {
       const settings = {
         acl: "acl { enabled = true }",
+        audit: 'audit { enabled = true sink "a" { path = "a" } }',
         connect: 'service { name = "web", port = 80, connect { sidecar_service {} } }',
         ui: "ui_config { enabled = true }",
         dns: "ports { dns = 53 }",

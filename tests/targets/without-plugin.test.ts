@@ -22,6 +22,7 @@ const optionalPlugins: Readonly<Record<string, OptionalPlugin>> = {
   exec: { requests: [], flags: { "disable_remote_exec = false": "-hcl=disable_remote_exec = false" } },
   telemetry: { requests: [], flags: { "the address of a metrics sink": '-hcl=telemetry { statsd_address = "127.0.0.1:8125" }' } },
   "snapshot-schedule": { requests: ["GET /v1/operator/snapshot-schedule"], flags: {} },
+  audit: { requests: [], flags: { "audit.enabled": '-hcl=audit { enabled = true sink "a" { path = "a" } }' } },
   follow: { requests: [], flags: {} },
   repair: { requests: ["PUT /v1/agent/on/node/maintenance?enable=true"], flags: {} },
   "join-codes": {

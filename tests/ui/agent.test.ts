@@ -53,6 +53,30 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await accessible(page);
     }));
 
+  it("the Agent page shows the busiest callers by node, token and operation", async () => {
+    for (let count = 0; count < 50; count++) await put("kv/busy");
+    await visitWith(managementSecret, "agent", {}, async (page) => {
+      const callers = card(page, "Busiest callers");
+      await sees(callers, /^first 127\.0\.0\.1/);
+      await callers.getByText("Token", { exact: true }).click();
+      await sees(callers, /Token [\da-f-]{36}/);
+      await callers.getByText("Operation", { exact: true }).click();
+      await sees(callers, "PUT /v1/kv/");
+      assert.ok(!(await page.content()).includes(managementSecret));
+      await accessible(page);
+    });
+  });
+
+  it("the Events page lists the restore of a snapshot while it is open", () =>
+    visitWith(managementSecret, "events", {}, async (page) => {
+      await heading(page, "Events");
+      const address = `http://127.0.0.1:${agent.ports.http}/v1/snapshot`;
+      const headers = { "X-Consul-Token": managementSecret };
+      const body = await (await fetch(address, { headers })).arrayBuffer();
+      await fetch(address, { method: "PUT", headers, body });
+      await page.getByRole("listitem").filter({ hasText: "A snapshot was restored." }).locator("time").waitFor();
+    }));
+
   it("the Agent page streams the log as plain text, searches it and marks the gap after a pause", () =>
     visitWith(managementSecret, "agent", { theme: "dark" }, async (page) => {
       const log = page.getByRole("log");

@@ -59,6 +59,26 @@ const self = object({
   Meta: stringMap,
 });
 
+const callers = object({
+  Seconds: [integer, "The time that the counts cover. It ends now, and is 60 to 120 s once the agent has run for a minute."],
+  Requests: [integer, "The number of all requests in that time."],
+  Sources: list(
+    object({
+      Address: [string, "An IP address, `unix-socket` or `in-process`."],
+      Nodes: [list(string), "The members that advertise this address."],
+      Requests: integer,
+    }),
+  ),
+  Tokens: list(
+    object({
+      AccessorID: [string, "Empty for the tokens that are invalid or could not be checked."],
+      Description: string,
+      Requests: integer,
+    }),
+  ),
+  Operations: list(object({ Operation: [string, "An HTTP method with its route, or an RPC method."], Requests: integer })),
+});
+
 const plugin = object({
   Name: [string, "The plugin's name, or the path of a module that could not be loaded."],
   State: [
@@ -273,6 +293,11 @@ export const diagnosticsTopic: OperationGroup = {
       acl: `${toRead} It shows only the members whose nodes the token may read.`,
       uses: [queryParameter("node", string, "Selects one member."), wan],
       responses: { 200: jsonResponse(evidence, "The recent accusations, oldest first.") },
+    },
+    "GET /v1/agent/callers": {
+      summary: "List the busiest callers",
+      acl: `${toRead} The names of nodes need \`node:read\`, and the descriptions of tokens \`acl:read\`.`,
+      responses: { 200: jsonResponse(callers, "Up to 20 sources, tokens and operations, each with the busiest first.") },
     },
     "GET /v1/agent/plugins": {
       summary: "List plugins",

@@ -9,6 +9,8 @@ The agent:
   checks.waiting: The health checks that are due, and wait because too many others are running.
   registrations.cannot_write: 1 while the agent's disk refuses a change of its services or checks that is
     in effect, and otherwise 0. A restart may undo such a change.
+  audit.dropped: Entries that [the audit log](../guides/audit-log.md#when-entries-are-dropped) or a
+    plugin's audit sink has dropped.
   cache.hit: Reads that the agent's cache answered with an entry that it had.
   cache.miss: Reads for which the agent's cache had to fetch the answer.
   agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` is about the

@@ -29,6 +29,7 @@ const samples: Readonly<Record<string, string>> = {
   atlas_endpoint: '"x" atlas_join = true atlas_infrastructure = "a/b" atlas_token = "x"',
   atlas_join: 'true atlas_infrastructure = "a/b" atlas_endpoint = "x" atlas_token = "x"',
   atlas_token: '"x" atlas_join = true atlas_infrastructure = "a/b" atlas_endpoint = "x"',
+  "audit.enabled": 'true sink "a" { path = "a" }',
   bind_addr: '"10.0.0.9"',
   bootstrap: "true server = true",
   bootstrap_expect: "3 server = true",
@@ -133,7 +134,8 @@ function users(): string {
 
 describe("implemented config keys", () => {
   const readFields = new Set(Array.from(users().matchAll(/[.{,]\s*(\w+)/g), ([, name]) => name));
-  for (const row of configKeys.filter(({ status }) => status === "built")) {
+  // The keys of an audit sink need a whole block, so audit.test.ts covers them.
+  for (const row of configKeys.filter(({ key, status }) => status === "built" && !key.startsWith("audit.sink."))) {
     it(`config key ${row.key} changes a field that the agent reads`, async () => {
       const plain = await load();
       const changed = await load(asHcl(row.key, sampleOf(row))).catch((error: unknown) => assert.fail(messageOf(error)));

@@ -1,0 +1,324 @@
+/** The audit log and `addAuditSink` in whole agents. tests/plugins/audit has the files and limits. */
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { after, before } from "node:test";
+import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { AuditEvent, Plugin } from "../../adapters/plugin/mod.ts";
+import { internalsOf } from "../../adapters/plugin/unstable.ts";
+import { auditedMethods } from "../../core/agent/requests/rpc.ts";
+import { readMethods } from "../../core/endpoints/methods.ts";
+import { aclConfig, managementSecret } from "../support/acl.ts";
+import { createAgent, createCluster } from "../support/embedded.ts";
+import { connectTo, GrpcClient, request } from "../support/grpc.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { waitFor } from "../support/wait-limit.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: parsed JSON
+type Json = any;
+
+function createLog(more: object = {}) {
+  const path = join(temporaryFolder(), "logs", "audit.json");
+  const text = (): string => (existsSync(path) ? readFileSync(path, "utf8") : "");
+  const entries = (): Json[] => (text().match(/.*\n/g) ?? []).map((line) => JSON.parse(line).payload);
+  const find = async (summary: string): Promise<Json> => {
+    const all = await waitFor(
+      async () => entries(),
+      (found) => found.some((entry) => summaryOf(entry) === summary),
+      (found) => `without "${summary}":\n${found.map(summaryOf).join("\n")}`,
+    );
+    return all.findLast((entry) => summaryOf(entry) === summary);
+  };
+  return { path, text, entries, find, config: { audit: { enabled: true, sink: { main: { path } }, ...more } } };
+}
+
+function summaryOf({ request: { operation, endpoint, targets = [] }, response }: Json): string {
+  const names = targets.map(({ action, kind, name }: Json) => `[${action} ${kind} ${name}]`);
+  return [operation, endpoint, ...names, response.outcome, response.error].filter(Boolean).join(" ");
+}
+
+async function send(agent: AgentHandle, line: string, body?: unknown, token = managementSecret): Promise<Json> {
+  const [method = "", path = ""] = line.split(" ");
+  const encoded = body === undefined || typeof body === "string" ? (body ?? null) : JSON.stringify(body);
+  const response = await agent.fetch(path, { method, body: encoded, headers: { "X-Consul-Token": token } });
+  return JSON.parse((await response.text()).replace(/^[^{["t].*/s, "") || "null");
+}
+
+const short = (id: string): string => `${id.slice(0, 8)}<hidden>`;
+
+describe("the audit log of a server and a client agent with ACLs", () => {
+  const serverLog = createLog();
+  const clientLog = createLog();
+  let server: AgentHandle;
+  let client: AgentHandle;
+  let weak: Json;
+
+  before(async () => {
+    server = await createAgent({ config: { ...aclConfig, ...serverLog.config, node_name: "s", connect: { enabled: true } } });
+    const retry_join = [server.joinAddress];
+    client = await createAgent({ config: { ...aclConfig, ...clientLog.config, node_name: "c", server: false, retry_join } });
+    weak = await send(server, "PUT /v1/acl/token", { Description: "intern" });
+  });
+  after(async () => {
+    await client.stop();
+    await server.stop();
+  });
+
+  it("an audit entry has the time, token, address, operation, target and outcome of a write", async () => {
+    const headers = { "X-Consul-Token": managementSecret, "User-Agent": "deployer", "X-Forwarded-For": "10.9.9.9" };
+    await fetch(`${server.url}/v1/kv/config/?recurse`, { method: "DELETE", headers });
+    const { id, timestamp, auth, request, response, ...rest } = await serverLog.find("DELETE /v1/kv/config/ [delete-tree key config/] success");
+
+    const self = await send(server, "GET /v1/acl/token/self");
+    assert.deepEqual([auth.accessor_id, auth.description], [self.AccessorID, self.Description]);
+    assert.ok(Date.parse(timestamp) >= Date.parse(auth.create_time));
+    assert.match(`${id} ${request.remote_addr}`, /^[\da-f-]{36} 127\.0\.0\.1:\d+$/);
+    assert.deepEqual([request.user_agent, request.datacenter, response.status], ["deployer", "dc1", "200"]);
+    assert.deepEqual(rest, { version: "1", type: "HTTPEvent", node: "s", stage: "OperationComplete" });
+  });
+
+  const txn = [{ KV: { Verb: "set", Key: "t/1" } }, { KV: { Verb: "delete", Key: "t/2" } }];
+  const writes: readonly (readonly [line: string, body: unknown, method: string, result: string])[] = [
+    ["PUT /v1/kv/a", "1", "KVS.Apply", "[set key a] success"],
+    ["PUT /v1/kv/b?cas=99", "1", "KVS.Apply", "[cas key b] failure conflict"],
+    ["PUT /v1/txn", txn, "Txn.Apply", "[set key t/1] [delete key t/2] success"],
+    ["PUT /v1/txn", [{ KV: { Verb: "cas", Key: "t/3", Index: 9 } }], "Txn.Apply", "[cas key t/3] failure conflict"],
+    ["PUT /v1/catalog/register", { Node: "db", Address: "10.0.0.9", Service: { Service: "pg" } }, "Catalog.Register", "[set node db] [set service pg] success"],
+    ["PUT /v1/catalog/deregister", { Node: "db", ServiceID: "pg" }, "Catalog.Deregister", "[delete service pg] success"],
+    ["PUT /v1/config", { Kind: "service-defaults", Name: "pg" }, "ConfigEntry.Apply", "[set config-entry service-defaults/pg] success"],
+    ["POST /v1/connect/intentions", { SourceName: "a", DestinationName: "b", Action: "allow" }, "Intention.Apply", "[set intention a => b] success"],
+    ["POST /v1/query", { Name: "near", Service: { Service: "pg" } }, "PreparedQuery.Apply", "[set query near] success"],
+    ["PUT /v1/acl/policy", { Name: "ops" }, "ACL.PolicySet", "[set policy ops] success"],
+    ["PUT /v1/operator/kv-history?prefix=a", "", "KVS.HistorySet", "[enable key-history a] success"],
+  ];
+  for (const [line, body, method, result] of writes)
+    it(`${line} at a client agent is audited there and at the server: ${result}`, async () => {
+      await send(client, line, body);
+      const atClient = await clientLog.find(`${line.split("?")[0]} ${result}`);
+      const atServer = await serverLog.find(`${method} ${result}`);
+      assert.equal(atServer.type, "RPCEvent");
+      assert.notEqual(atServer.auth.accessor_id, "");
+      assert.deepEqual(atClient.auth, atServer.auth);
+    });
+
+  it("a registration with a client agent is audited there, and its sync at the server", async () => {
+    await send(client, "PUT /v1/agent/service/register", { Name: "web", ID: "web-1" });
+    await send(client, "PUT /v1/agent/service/maintenance/web-1?enable=true");
+    await clientLog.find("PUT /v1/agent/service/register [set service web-1] success");
+    await clientLog.find("PUT /v1/agent/service/maintenance/web-1 [enable-maintenance service web-1] success");
+    await serverLog.find("Catalog.Register [set service web-1] success");
+  });
+
+  it("a server audits events and restores that arrive on its server port", async () => {
+    await send(client, "PUT /v1/event/fire/deploy");
+    await serverLog.find("Internal.EventFire [fire event deploy] success");
+    await send(client, "PUT /v1/snapshot", "no archive", weak.SecretID);
+    await serverLog.find("Snapshot.Restore denied permission-denied");
+  });
+
+  it("a server audits a denied gRPC write", async () => {
+    const [host = "", port] = (await send(server, "GET /v1/status/leader")).split(":");
+    const grpc = new GrpcClient(await connectTo({ host, port: Number(port) }));
+    const path = "/hashicorp.consul.internal.operator.OperatorService/TransferLeader";
+    await grpc.status(grpc.send(path, request({}), { "x-consul-token": weak.SecretID }));
+    assert.equal((await serverLog.find(`${path} denied permission-denied`)).auth.description, "intern");
+  });
+
+  it("denied reads, writes and transactions are audited with their token, and allowed reads are not", async () => {
+    await send(client, "GET /v1/kv/allowed");
+    await send(client, "PUT /v1/txn", [{ KV: { Verb: "get-or-empty", Key: "allowed" } }]);
+    await send(client, "POST /v1/discovery-chain/allowed", {});
+    await send(client, "GET /v1/kv/allowed", undefined, weak.SecretID);
+    await send(client, "PUT /v1/kv/d", "1", weak.SecretID);
+    await send(client, "PUT /v1/txn", txn, weak.SecretID);
+    await send(client, "PUT /v1/txn", [{ KV: { Verb: "get", Key: "a" } }], weak.SecretID);
+
+    const denials = [
+      [clientLog, "GET /v1/kv/allowed"],
+      [serverLog, "KVS.Get"],
+      [serverLog, "KVS.Apply [set key d]"],
+      [serverLog, "Txn.Apply [set key t/1] [delete key t/2]"],
+      [clientLog, "PUT /v1/txn"],
+    ] as const;
+    for (const [log, summary] of denials)
+      assert.equal((await log.find(`${summary} denied permission-denied`)).auth.accessor_id, weak.AccessorID);
+    const allowedReads = /^(GET|KVS.Get|PUT \/v1\/txn|POST \/v1\/discovery-chain\/allowed)( \/v1\/kv\S*)? success/;
+    for (const entry of [...clientLog.entries(), ...serverLog.entries()]) assert.doesNotMatch(summaryOf(entry), allowedReads);
+  });
+
+  it("a write that is refused before its route is audited", async () => {
+    await fetch(`${server.url}/v1/kv/csrf`, { method: "PUT", headers: { Origin: "https://evil.example" } });
+    await serverLog.find("PUT /v1/kv/csrf denied permission-denied");
+  });
+
+  it("the audit log contains no secret, value, or ID that grants access", async () => {
+    const value = "hunter2-hunter2";
+    const token = await send(client, "PUT /v1/acl/token", {});
+    const session = await send(client, "PUT /v1/session/create", { Node: "s" });
+    const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Token: token.SecretID });
+    const secret = token.SecretID;
+
+    await send(client, `PUT /v1/kv/locked?acquire=${session.ID}&token=${managementSecret}`, value);
+    await send(client, `PUT /v1/session/renew/${session.ID}`);
+    await send(client, `PUT /v1/session/destroy/${session.ID}`);
+    await send(client, `GET /v1/query/${query.ID}/execute`, undefined, "guessed-secret");
+    await send(client, `DELETE /v1/query/${query.ID}`);
+    await send(client, "PUT /v1/acl/bootstrap", { BootstrapSecret: secret });
+    await send(client, "PUT /v1/acl/token", { AccessorID: secret });
+    await send(client, "POST /v1/acl/login", { AuthMethod: "none", BearerToken: value });
+    await send(client, "PUT /v1/agent/token/dns", { Token: secret });
+    await send(client, "PUT /v1/agent/service/register", `{"Name":"x","Port":"${value}"}`);
+    for (const path of ["acl/clone/", "agent/token/", "/acl/destroy/", "acl/unknown/", "%61cl/destroy/"])
+      await send(client, `PUT /v1/${path}${secret}`);
+    for (const path of ["acl/token/", "operator/invites/"]) await send(client, `DELETE /v1/${path}${secret}`);
+
+    await serverLog.find(`ACL.TokenSet [set token ${token.AccessorID}] success`);
+    await serverLog.find(`Session.Apply [set session ${short(session.ID)}] success`);
+    await clientLog.find(`GET /v1/query/${short(query.ID)}/execute denied permission-denied`);
+    await send(client, "PUT /v1/kv/last");
+    await clientLog.find("PUT /v1/kv/last [set key last] success");
+    await serverLog.find("KVS.Apply [set key last] success");
+    const text = clientLog.text() + serverLog.text();
+    for (const hidden of [managementSecret, weak.SecretID, secret, "guessed-secret", session.ID, query.ID, value, btoa(value)])
+      assert.equal(text.split("\n").find((line) => line.includes(hidden)), undefined);
+  });
+});
+
+describe("the audit log in a cluster", () => {
+  it("a write is audited only at the server that receives it, with the node that sent it", async () => {
+    const events: string[] = [];
+    const plugin: Plugin = {
+      name: "collector",
+      setup: ({ node, addAuditSink }) =>
+        addAuditSink(({ protocol, targets, remoteNodes }) => {
+          if (targets[0]?.kind === "key") events.push(`${targets[0].name} ${protocol} ${protocol === "rpc" ? remoteNodes : node.name}`);
+        }),
+    };
+    await using cluster = await createCluster({ servers: 3, clients: 1, plugins: [plugin] });
+    const leader = await cluster.leader();
+    const follower = cluster.servers.find((server) => server !== leader);
+    await follower?.consul.kv.put("a", "1");
+    // A server learns the node of an address within a second.
+    await waitFor(
+      async () => {
+        await cluster.clients[0]?.consul.kv.put("b", "1");
+        return events;
+      },
+      (found) => found.includes("b rpc client-1") && found.includes("b http client-1"),
+    );
+    assert.deepEqual(
+      events.filter((event) => event.startsWith("a ")),
+      [`a http ${follower?.name}`],
+    );
+  });
+
+  it("a write for another datacenter is audited in both, unless rpc_enabled is false", async () => {
+    const [near, far, quiet] = [createLog(), createLog(), createLog({ rpc_enabled: false })];
+    await using first = await createAgent({ config: { ...near.config, node_name: "s1" } });
+    const wan = first.api.addresses("serf_wan")[0] as { host: string; port: number };
+    const retry_join_wan = [`${wan.host}:${wan.port}`];
+    await using _second = await createAgent({ config: { ...far.config, datacenter: "dc2", node_name: "s2", retry_join_wan } });
+    const third = await createAgent({ config: { ...quiet.config, datacenter: "dc3", node_name: "s3", retry_join_wan } });
+    for (const datacenter of ["dc2", "dc3"])
+      await waitFor(
+        () => first.fetch(`/v1/kv/${datacenter}?dc=${datacenter}`, { method: "PUT" }),
+        ({ ok }) => ok,
+      );
+    await third.stop();
+
+    assert.equal((await near.find("PUT /v1/kv/dc2 [set key dc2] success")).request.datacenter, "dc2");
+    assert.equal((await far.find("KVS.Apply [set key dc2] success")).node, "s2");
+    assert.equal(quiet.text(), "");
+  });
+
+  it("every RPC method is audited, or is known to change nothing that is audited", async () => {
+    let methods: string[] = [];
+    const plugin: Plugin = {
+      name: "methods",
+      setup: (context) => ({ start: () => (methods = [...(internalsOf(context).rpc as Json).handlers.keys()]) }),
+    };
+    await using _agent = await createAgent({ plugins: [plugin], config: { ...aclConfig, connect: { enabled: true } } });
+    const reads = new Set<string>(Object.values(readMethods).map(({ method }) => method));
+    const others = methods.filter((method) => !auditedMethods.has(method) && !reads.has(method));
+    const exempt = "PLACEHOLDER";
+    assert.deepEqual(others.sort().join(" "), exempt.split(/\s+/).sort().join(" "));
+    assert.deepEqual(
+      [...auditedMethods].filter((method) => !methods.includes(method)),
+      ["Snapshot.Restore"],
+    );
+  });
+});
+
+describe("the life cycle of the audit log", () => {
+  it("the writes of a plugin's start and stop, and the request to leave, are in the audit log when the agent has stopped", async () => {
+    const log = createLog();
+    const plugin: Plugin = {
+      name: "writer",
+      setup: ({ consul }) => ({ start: () => consul.kv.put("start", ""), stop: () => consul.kv.put("stop", "") }),
+    };
+    const agent = await createAgent({ listen: "none", plugins: [plugin], config: log.config });
+    await send(agent, "PUT /v1/agent/leave?force");
+    await agent.stop();
+    assert.deepEqual(log.entries().map(summaryOf), [
+      "PUT /v1/kv/start [set key start] success",
+      "PUT /v1/kv/stop [set key stop] success",
+      "PUT /v1/agent/leave success",
+    ]);
+    assert.equal(log.entries()[0].request.remote_addr, "in-process");
+  });
+
+  it("an agent does not start if the path of an audit sink can never be written", async () => {
+    const log = createLog();
+    writeFileSync(dirname(log.path), "a file instead of a directory");
+    await assert.rejects(createAgent({ listen: "none", log() {}, config: log.config }), /"audit" failed to start: .*must be in a directory/);
+  });
+
+  it("while the audit log cannot be written, writes succeed, and the agent counts the entries and warns", async () => {
+    const log = createLog();
+    await using agent = await createAgent({ listen: "none", log() {}, config: log.config });
+    rmSync(dirname(log.path), { recursive: true });
+    writeFileSync(dirname(log.path), "a file instead of a directory");
+    for (const key of ["a", "b"]) assert.equal(await send(agent, `PUT /v1/kv/${key}`), true);
+
+    await waitFor(
+      () => send(agent, "GET /v1/agent/metrics"),
+      ({ Counters }) => Counters.some(({ Name, Sum }: Json) => Name === "consul.audit.dropped" && Sum > 0),
+    );
+    assert.match(JSON.stringify(await send(agent, "GET /v1/agent/warnings")), /"audit.dropping-entries".*The audit sink \\"main\\" has dropped/);
+
+    rmSync(dirname(log.path));
+    await send(agent, "PUT /v1/kv/c");
+    await log.find("PUT /v1/kv/c [set key c] success");
+    assert.equal(JSON.parse(log.text()).dropped_before, 2);
+  });
+});
+
+describe("addAuditSink", () => {
+  it("an audit sink gets its own copy of each event, sees the denials of middleware, and may throw", async () => {
+    const events: AuditEvent[] = [];
+    const hostile: Plugin = {
+      name: "hostile",
+      setup({ addAuditSink, addMiddleware }) {
+        addMiddleware({ path: "/v1/kv/guarded", handler: async () => new Response("", { status: 401 }) });
+        addAuditSink((event) => {
+          (event.targets as unknown[]).length = 0;
+          throw new Error("broken");
+        });
+      },
+    };
+    const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };
+    const agent = await createAgent({ listen: "none", log() {}, plugins: [hostile, collector] });
+    assert.equal(await send(agent, "PUT /v1/kv/a"), true);
+    await send(agent, "GET /v1/kv/guarded");
+    await agent.stop();
+
+    assert.deepEqual(
+      events.map(({ path, outcome, targets }) => [path, outcome, targets.length]),
+      [
+        ["/v1/kv/a", "success", 1],
+        ["/v1/kv/guarded", "denied", 0],
+      ],
+    );
+    assert.equal(agent.plugins().find(({ name }) => name === "hostile")?.lastError?.message, "dropped an audit event: broken");
+  });
+});
