@@ -10,6 +10,8 @@ import { formatLine } from "./line.ts";
 export const refusalBurstCharacters = 4 * 1024 * 1024;
 const refusalCharactersPerSecond = 64 * 1024;
 
+const anonymousAccessorId = "00000000-0000-0000-0000-000000000002";
+
 export class FileSink {
   readonly #file: Pick<AuditFile, "append">;
   readonly #node: Pick<LocalNode, "name" | "datacenter">;
@@ -54,7 +56,9 @@ export class FileSink {
   }
 }
 
-/** True only if the request has certainly changed nothing. */
-function wasRefused({ outcome, status = 0 }: AuditEvent): boolean {
-  return outcome === "denied" || (status >= 400 && status < 500);
+/** Other failures are not limited, because such a write may have taken effect. */
+function wasRefused({ outcome, token, status = 0 }: AuditEvent): boolean {
+  if (outcome !== "failure") return outcome === "denied";
+  const isAnonymous = token === undefined || token.accessorId === anonymousAccessorId;
+  return isAnonymous || (status >= 400 && status < 500);
 }

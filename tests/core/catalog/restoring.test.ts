@@ -327,9 +327,9 @@ describe("the times of restores", () => {
   it("a restore gets the time of the next command that has one, and a restart keeps the last 16", () => {
     const server = new Server();
     const restoresAt = ({ catalog }: Server) => catalog.evaluate({ kind: "changes" }).result.find((item) => item.kind === "horizon")?.restores;
-    const backup = backupOf(server);
+    const backup = server.backup();
     for (let now = 1; now <= 20; now++) {
-      server.apply(...restoreCommands(backup), set("without a time", ""));
+      server.apply(...restoring(backup), set("without a time", ""));
       assert.equal(restoresAt(server)?.at(-1), now === 1 ? undefined : now - 1);
       server.apply({ kind: "sessionDestroy", id: "none", now }, { kind: "sessionDestroy", id: "none", now: 99 });
     }

@@ -136,8 +136,10 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded({ ...denied, path: "x".repeat(refusalBurstCharacters) }), true);
 
     assert.equal(await isRecorded(denied), false);
-    assert.equal(await isRecorded({ outcome: "failure", status: 400 }), false);
-    assert.equal(await isRecorded({ outcome: "failure", status: 500 }), true);
+    const token = { accessorId: "a", description: "", createTime: 1 };
+    assert.equal(await isRecorded({ outcome: "failure", status: 400, token }), false);
+    assert.equal(await isRecorded({ outcome: "failure", status: 500 }), false);
+    assert.equal(await isRecorded({ outcome: "failure", status: 500, token }), true);
     assert.equal(await isRecorded(), true);
     world.now += 1000;
     assert.equal(await isRecorded(denied), true);
