@@ -3,8 +3,10 @@ import type { AuditConfig } from "../../core/config/audit.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 
+type AuditPlugin = Pick<Plugin<AuditConfig>, "name" | "setup">;
+
 /** Most agents have no audit log, and load neither the plugin nor the stable interface. */
-export function auditFeature(load: () => Promise<{ readonly auditPlugin: Plugin<AuditConfig> }>): InternalPlugin {
+export function auditFeature(load: () => Promise<{ readonly auditPlugin: AuditPlugin }>): InternalPlugin {
   return {
     kind: "internal",
     name: "audit",
@@ -12,7 +14,7 @@ export function auditFeature(load: () => Promise<{ readonly auditPlugin: Plugin<
   };
 }
 
-async function setUp(context: InternalContext<undefined>, auditPlugin: Plugin<AuditConfig>): Promise<Lifecycle> {
+async function setUp(context: InternalContext<undefined>, auditPlugin: AuditPlugin): Promise<Lifecycle> {
   const { agent, runtime } = context;
   const { PluginInstance, requiredPluginError } = await import("../plugin/instance.ts");
   const { StatusTracker } = await import("../plugin/support/status.ts");

@@ -5,7 +5,7 @@
  *   starting ── setup and start succeed ──► running ── the agent leaves or stops ──► stopped
  *       └────── one of them fails ────────► failed
  */
-import { addAuditSink } from "./extensions/audit-sinks.ts";
+
 import type { PluginStatus } from "../../core/api/plugins.ts";
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { createPluginLogger } from "../../core/plugin/logger.ts";
@@ -15,6 +15,7 @@ import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { addAuditSink } from "./extensions/audit-sinks.ts";
 import { addCheckType } from "./extensions/check-types.ts";
 import { addDnsZone } from "./extensions/dns-zones.ts";
 import { addListener } from "./extensions/events.ts";

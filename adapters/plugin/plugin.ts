@@ -10,10 +10,11 @@
  *   extensions/           one file for each extension point, with its public types
  *   support/              the parts that extension points share
  */
-import type { AuditEvent } from "../../core/types/audit.ts";
+
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { PluginLogger } from "../../core/plugin/logger.ts";
 import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
+import type { AuditEvent } from "../../core/types/audit.ts";
 import type { Client } from "../client/create.ts";
 import type { CheckType } from "./extensions/check-types.ts";
 import type { PluginCommand } from "./extensions/commands.ts";

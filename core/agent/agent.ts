@@ -23,7 +23,6 @@
  * this same file.
  */
 
-import { RequestMonitor } from "./requests/requests.ts";
 import { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import { type AclApi, disabledAclApi } from "../api/acl.ts";
@@ -72,6 +71,7 @@ import { ConfiguredJoins } from "./members/retry-join.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import type { NetworkComponents } from "./network.ts";
 import { Readiness } from "./readiness.ts";
+import { RequestMonitor } from "./requests/requests.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
 import type { createServer } from "./server/server.ts";

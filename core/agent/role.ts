@@ -3,7 +3,6 @@
  * server (core/agent/client). All other parts of an agent are the same for both.
  */
 
-import type { RequestsApi } from "../api/requests.ts";
 import type { DenialLog } from "../acl/denials.ts";
 import { permissionsTo } from "../acl/operations.ts";
 import type { AclApi, AgentTokensApi } from "../api/acl.ts";
@@ -12,6 +11,7 @@ import type { SnapshotApi } from "../api/archive.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
+import type { RequestsApi } from "../api/requests.ts";
 import type { StoreApi } from "../api/store.ts";
 import type { Command } from "../catalog/model/commands.ts";
 import type { QueryKind } from "../catalog/model/queries.ts";

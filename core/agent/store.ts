@@ -7,8 +7,9 @@
  * - At a server, `limits.request_limits` applies, too (server/request-limiter.ts).
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
-import { auditCommand } from "../api/audit.ts";
+
 import type { AgentTokensApi } from "../api/acl.ts";
+import { auditCommand } from "../api/audit.ts";
 import type {
   BlockingOptions,
   CachedResult,

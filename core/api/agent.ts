@@ -13,7 +13,6 @@
  * file has the types and rules of the feature that it is named after.
  */
 
-import type { RequestsApi } from "./requests.ts";
 import type { Change } from "../catalog/model/changes.ts";
 import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import type { CacheBudget } from "../limits/cache-budget.ts";
@@ -31,6 +30,7 @@ import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { PluginStatus } from "./plugins.ts";
+import type { RequestsApi } from "./requests.ts";
 import type { StoreApi } from "./store.ts";
 
 /**

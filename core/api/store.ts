@@ -1,5 +1,5 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
-import type { AuditDetails } from "../types/audit.ts";
+
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type {
   Evaluation,
@@ -10,6 +10,7 @@ import type {
   ResultItemOf,
   StreamedEvaluation,
 } from "../catalog/model/queries.ts";
+import type { AuditDetails } from "../types/audit.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";

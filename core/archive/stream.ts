@@ -6,7 +6,6 @@
  *   restore  ► first byte 5, request, the gzip file, end          ◄ response
  */
 
-import type { RpcObserver } from "../rpc/server.ts";
 import type { SavedSnapshot, SnapshotApi } from "../api/archive.ts";
 import type { ReadMeta } from "../api/store.ts";
 import { splitIntoChunks } from "../codec/byte-transform.ts";
@@ -18,6 +17,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { errorFromText } from "../rpc/client.ts";
 import { firstByte } from "../rpc/first-byte.ts";
+import type { RpcObserver } from "../rpc/server.ts";
 import { transferStallMax } from "../time/transfer.ts";
 import { type ByteContent, type Bytes, concat } from "../types/bytes.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";

@@ -6,7 +6,6 @@
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
 
-import { buildAuditConfig } from "./audit.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
@@ -18,6 +17,7 @@ import { buildAclConfig } from "./acl.ts";
 import { listenAddresses, type NetworkInterfaceSource } from "./addresses/addresses.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { type AtlasOptions, atlasJoinEntries } from "./atlas.ts";
+import { buildAuditConfig } from "./audit.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import { buildConnectConfig } from "./connect.ts";

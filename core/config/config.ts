@@ -4,7 +4,6 @@
  * core/config/schema/keys.ts lists all keys. Durations are in milliseconds.
  */
 
-import type { AuditConfig } from "./audit.ts";
 import type { Retention } from "../catalog/model/changes.ts";
 import type { Locality } from "../catalog/model/records.ts";
 import type { ConfigEntry } from "../connect/config-entries.ts";
@@ -14,6 +13,7 @@ import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses/addresses.ts";
+import type { AuditConfig } from "./audit.ts";
 import type { ConnectConfig } from "./connect.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 import type { PluginEntry } from "./plugins.ts";

@@ -14,7 +14,6 @@
  *   mod.ts         the names that built-in features import; a part of `proconsul/unstable`
  */
 
-import type { AuditEvent } from "../types/audit.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { AutoJoinSourceFactory } from "../api/discovery.ts";
 import type { PluginStatus } from "../api/plugins.ts";
@@ -24,6 +23,7 @@ import type { ConfigSources } from "../config/load.ts";
 import type { Settings } from "../config/schema/decode.ts";
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricListener } from "../ports/telemetry.ts";
+import type { AuditEvent } from "../types/audit.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Hooks } from "./hooks.ts";

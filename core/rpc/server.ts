@@ -8,7 +8,6 @@
  *                          └─► a protocol that the agent adds (`upgrades`): Raft between our servers, snapshots, gRPC
  */
 
-import type { AuditDetails } from "../types/audit.ts";
 import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage } from "../codec/byte-budget.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
@@ -32,6 +31,7 @@ import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
+import type { AuditDetails } from "../types/audit.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
 import { AgentError, messageOf, rejected } from "../types/errors.ts";

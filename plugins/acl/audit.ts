@@ -43,7 +43,9 @@ function targetsOf(request: AclRequest, stored: Named | undefined): readonly Aud
       return [{ kind: kinds[request.table], name: name || id, action: "set" }];
     }
     case "delete":
-      return [{ kind: kinds[request.table], name: request.table === "tokens" ? shortId(request.id) : request.id, action: "delete" }];
+      return [
+        { kind: kinds[request.table], name: request.table === "tokens" ? shortId(request.id) : request.id, action: "delete" },
+      ];
     case "clone":
       return [{ kind: "token", name: shortId(request.id), action: "clone" }, ...newToken()];
     case "login":

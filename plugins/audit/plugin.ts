@@ -29,7 +29,8 @@ export const auditPlugin: Plugin<AuditSettings> = definePlugin<AuditSettings>({
       warnings.raise({
         code: warningCode,
         cause: `The audit sink "${sinkName}" has dropped entries: ${(error as Error).message}`,
-        remedy: "Free or repair the disk of the audit log. If too many requests are refused, find their source with `consul top`.",
+        remedy:
+          "Free or repair the disk of the audit log. If too many requests are refused, find their source with `consul top`.",
         delay: 0,
       });
       clearTimeout(warningTimer);

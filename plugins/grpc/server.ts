@@ -1,5 +1,12 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { anonymousToken, errorCodeOf, type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
+import {
+  anonymousToken,
+  errorCodeOf,
+  type Http2,
+  type Http2ServerStream,
+  Malformed,
+  type ServerContext,
+} from "../../core/agent/internal.ts";
 import {
   type Address,
   AgentError,
@@ -12,7 +19,16 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { type Call, tokenHeader, contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
+import {
+  type Call,
+  contentType,
+  type GrpcMethodHandler,
+  headerValue,
+  messagesOf,
+  type Status,
+  statusCodes,
+  tokenHeader,
+} from "./grpc.ts";
 import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
@@ -49,11 +65,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     ...peeringStubMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
 
-  async function call(
-    stream: Http2ServerStream,
-    client: Address,
-    send: Call["send"],
-  ): Promise<Status> {
+  async function call(stream: Http2ServerStream, client: Address, send: Call["send"]): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
@@ -62,7 +74,13 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     // All methods are reads, except this one for operators, which Consul does not limit either.
     if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client.host);
     const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
-    return runAndObserve(header(":path"), method, client, { request, header, cancel: stream.cancel, token: header(tokenHeader), send });
+    return runAndObserve(header(":path"), method, client, {
+      request,
+      header,
+      cancel: stream.cancel,
+      token: header(tokenHeader),
+      send,
+    });
   }
 
   /** Reports a call for the audit log and for tracing load. All methods but one are streams or wait. */

@@ -10,14 +10,14 @@
  * replies. The target is used as the client sent it. A URL object would silently clean "//" and
  * "..", and the client would write to another key than it named.
  */
-import type { AuditDetails } from "../../core/types/audit.ts";
-import { RequestObserver, type RoutedTarget } from "./observer.ts";
+
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
+import type { AuditDetails } from "../../core/types/audit.ts";
 import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { copyOfText, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
 import { AgentError, hasErrorCode } from "../../core/types/errors.ts";
@@ -28,6 +28,7 @@ import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";
 import { gzipIfAccepted } from "./gzip.ts";
 import { createUrlToQueryCache, splitBlockingParameters, type UrlToQueryCache } from "./hot-reads.ts";
 import { logError, logFinished, redactUrlTokens } from "./log.ts";
+import { RequestObserver, type RoutedTarget } from "./observer.ts";
 import { headerToken, parseWait } from "./query.ts";
 import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type SharedReply, textReply } from "./reply.ts";
@@ -257,7 +258,15 @@ export class HttpApp {
       this.#checkRequest(request, routed, query) ?? (await this.#run(request, routed, query ?? noQuery, begun, audit));
     const now = clock.monotonic();
     this.#metrics.get(route)?.onResponse(request.method, reply.status, begun, now);
-    this.#observer.onFinished(request, this.#observer.operationOf(route, request.method), secret, reply.status, begun, now, audit);
+    this.#observer.onFinished(
+      request,
+      this.#observer.operationOf(route, request.method),
+      secret,
+      reply.status,
+      begun,
+      now,
+      audit,
+    );
     return this.#finish(route.kind ?? "api", reply, request);
   }
 
@@ -271,7 +280,13 @@ export class HttpApp {
     return rejection ?? (isAllowed ? undefined : textReply(403, "Access is restricted"));
   }
 
-  async #run(arrived: DirectRequest, { route, path, rawQuery }: Routed, query: QueryValues, begun: Millis, audit: AuditDetails | undefined): Promise<HttpReply> {
+  async #run(
+    arrived: DirectRequest,
+    { route, path, rawQuery }: Routed,
+    query: QueryValues,
+    begun: Millis,
+    audit: AuditDetails | undefined,
+  ): Promise<HttpReply> {
     const { agent, clock, closing } = this.#context;
     const streams = route.streams?.(arrived.method, rawQuery, arrived.header("accept")) === true;
     // A stream has no end of its own, so a stopping agent would wait for it until its deadline.

@@ -1,7 +1,7 @@
-import type { AuditDetails } from "../../core/types/audit.ts";
 import { jsonBodyLimits } from "../../core/limits/work-limits.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
+import type { AuditDetails } from "../../core/types/audit.ts";
 import { type Bytes, copyOfText } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";

@@ -1,10 +1,11 @@
 /** Requests, replies and routes, and the extension points of the HTTP plugin. */
-import type { AuditDetails } from "../../core/types/audit.ts";
+
 import type { Permission } from "../../core/acl/authorizer.ts";
 import type { GoType } from "../../core/go/json-decode.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
+import type { AuditDetails } from "../../core/types/audit.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { QueryValues } from "./query-string.ts";

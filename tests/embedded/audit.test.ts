@@ -67,7 +67,9 @@ describe("the audit log of a server and a client agent with ACLs", () => {
   it("an audit entry has the time, token, address, operation, target and outcome of a write", async () => {
     const headers = { "X-Consul-Token": managementSecret, "User-Agent": "deployer", "X-Forwarded-For": "10.9.9.9" };
     await fetch(`${server.url}/v1/kv/config/?recurse`, { method: "DELETE", headers });
-    const { id, timestamp, auth, request, response, ...rest } = await serverLog.find("DELETE /v1/kv/config/ [delete-tree key config/] success");
+    const { id, timestamp, auth, request, response, ...rest } = await serverLog.find(
+      "DELETE /v1/kv/config/ [delete-tree key config/] success",
+    );
 
     const self = await send(server, "GET /v1/acl/token/self");
     assert.deepEqual([auth.accessor_id, auth.description], [self.AccessorID, self.Description]);
@@ -83,10 +85,25 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     ["PUT /v1/kv/b?cas=99", "1", "KVS.Apply", "[cas key b] failure conflict"],
     ["PUT /v1/txn", txn, "Txn.Apply", "[set key t/1] [delete key t/2] success"],
     ["PUT /v1/txn", [{ KV: { Verb: "cas", Key: "t/3", Index: 9 } }], "Txn.Apply", "[cas key t/3] failure conflict"],
-    ["PUT /v1/catalog/register", { Node: "db", Address: "10.0.0.9", Service: { Service: "pg" } }, "Catalog.Register", "[set node db] [set service pg] success"],
+    [
+      "PUT /v1/catalog/register",
+      { Node: "db", Address: "10.0.0.9", Service: { Service: "pg" } },
+      "Catalog.Register",
+      "[set node db] [set service pg] success",
+    ],
     ["PUT /v1/catalog/deregister", { Node: "db", ServiceID: "pg" }, "Catalog.Deregister", "[delete service pg] success"],
-    ["PUT /v1/config", { Kind: "service-defaults", Name: "pg" }, "ConfigEntry.Apply", "[set config-entry service-defaults/pg] success"],
-    ["POST /v1/connect/intentions", { SourceName: "a", DestinationName: "b", Action: "allow" }, "Intention.Apply", "[set intention a => b] success"],
+    [
+      "PUT /v1/config",
+      { Kind: "service-defaults", Name: "pg" },
+      "ConfigEntry.Apply",
+      "[set config-entry service-defaults/pg] success",
+    ],
+    [
+      "POST /v1/connect/intentions",
+      { SourceName: "a", DestinationName: "b", Action: "allow" },
+      "Intention.Apply",
+      "[set intention a => b] success",
+    ],
     ["POST /v1/query", { Name: "near", Service: { Service: "pg" } }, "PreparedQuery.Apply", "[set query near] success"],
     ["PUT /v1/acl/policy", { Name: "ops" }, "ACL.PolicySet", "[set policy ops] success"],
     ["PUT /v1/operator/kv-history?prefix=a", "", "KVS.HistorySet", "[enable key-history a] success"],
@@ -180,7 +197,10 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     await serverLog.find("KVS.Apply [set key last] success");
     const text = clientLog.text() + serverLog.text();
     for (const hidden of [managementSecret, weak.SecretID, secret, "guessed-secret", session.ID, query.ID, value, btoa(value)])
-      assert.equal(text.split("\n").find((line) => line.includes(hidden)), undefined);
+      assert.equal(
+        text.split("\n").find((line) => line.includes(hidden)),
+        undefined,
+      );
   });
 });
 
@@ -191,7 +211,8 @@ describe("the audit log in a cluster", () => {
       name: "collector",
       setup: ({ node, addAuditSink }) =>
         addAuditSink(({ protocol, targets, remoteNodes }) => {
-          if (targets[0]?.kind === "key") events.push(`${targets[0].name} ${protocol} ${protocol === "rpc" ? remoteNodes : node.name}`);
+          if (targets[0]?.kind === "key")
+            events.push(`${targets[0].name} ${protocol} ${protocol === "rpc" ? remoteNodes : node.name}`);
         }),
     };
     await using cluster = await createCluster({ servers: 3, clients: 1, plugins: [plugin] });
@@ -270,7 +291,10 @@ describe("the life cycle of the audit log", () => {
   it("an agent does not start if the path of an audit sink can never be written", async () => {
     const log = createLog();
     writeFileSync(dirname(log.path), "a file instead of a directory");
-    await assert.rejects(createAgent({ listen: "none", log() {}, config: log.config }), /"audit" failed to start: .*must be in a directory/);
+    await assert.rejects(
+      createAgent({ listen: "none", log() {}, config: log.config }),
+      /"audit" failed to start: .*must be in a directory/,
+    );
   });
 
   it("while the audit log cannot be written, writes succeed, and the agent counts the entries and warns", async () => {
@@ -284,7 +308,10 @@ describe("the life cycle of the audit log", () => {
       () => send(agent, "GET /v1/agent/metrics"),
       ({ Counters }) => Counters.some(({ Name, Sum }: Json) => Name === "consul.audit.dropped" && Sum > 0),
     );
-    assert.match(JSON.stringify(await send(agent, "GET /v1/agent/warnings")), /"audit.dropping-entries".*The audit sink \\"main\\" has dropped/);
+    assert.match(
+      JSON.stringify(await send(agent, "GET /v1/agent/warnings")),
+      /"audit.dropping-entries".*The audit sink \\"main\\" has dropped/,
+    );
 
     rmSync(dirname(log.path));
     await send(agent, "PUT /v1/kv/c");

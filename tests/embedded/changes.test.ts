@@ -1,10 +1,11 @@
 /** Changes and history through `createAgent`. */
-import { waitFor } from "../support/wait-limit.ts";
+
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { text } from "../../core/types/bytes.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { openChanges, take } from "../support/server-sent-events.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const put = (agent: AgentHandle, path: string, body = "") => agent.fetch(`/v1/${path}`, { method: "PUT", body });
 
@@ -101,7 +102,8 @@ describe("restores in /v1/changes", () => {
   it("X-Consul-Restores lists the time of each restore, also at a client agent and after a later restore", async () => {
     await using server = await createAgent();
     await using client = await createAgent({ config: { node_name: "c", server: false, retry_join: [server.joinAddress] } });
-    const restores = async (agent: AgentHandle) => (await agent.fetch("/v1/changes")).headers.get("X-Consul-Restores")?.split(", ") ?? [];
+    const restores = async (agent: AgentHandle) =>
+      (await agent.fetch("/v1/changes")).headers.get("X-Consul-Restores")?.split(", ") ?? [];
     assert.deepEqual(await restores(server), []);
 
     const body = await (await server.fetch("/v1/snapshot")).arrayBuffer();

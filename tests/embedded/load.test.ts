@@ -6,7 +6,8 @@ import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
-const get = (agent: AgentHandle, path: string, token = managementSecret) => agent.fetch(path, { headers: { "X-Consul-Token": token } });
+const get = (agent: AgentHandle, path: string, token = managementSecret) =>
+  agent.fetch(path, { headers: { "X-Consul-Token": token } });
 
 describe("tracing load", () => {
   it("/v1/agent/callers names the node, token and operation of reads through a client agent, as far as ACLs allow", async () => {
@@ -45,7 +46,11 @@ describe("tracing load", () => {
       setup: ({ addRoute }) => addRoute({ path: "/v1/slow", handler: () => released.then(() => new Response()) }),
     };
     await using server = await createAgent({ log });
-    await using client = await createAgent({ log, plugins: [plugin], config: { node_name: "c", server: false, retry_join: [server.joinAddress] } });
+    await using client = await createAgent({
+      log,
+      plugins: [plugin],
+      config: { node_name: "c", server: false, retry_join: [server.joinAddress] },
+    });
 
     const slow = get(client, "/v1/slow?token=hidden");
     const index = (await get(client, "/v1/kv/watched")).headers.get("X-Consul-Index");

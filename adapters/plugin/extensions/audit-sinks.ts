@@ -21,5 +21,10 @@ export function addAuditSink({ internals, status }: PluginScope, sink: (event: A
 /** Each sink gets a copy, so that it cannot change what the others record. */
 function copyOf(event: AuditEvent): AuditEvent {
   const { remoteNodes, token, targets } = event;
-  return { ...event, remoteNodes: [...remoteNodes], token: token && { ...token }, targets: targets.map((target) => ({ ...target })) };
+  return {
+    ...event,
+    remoteNodes: [...remoteNodes],
+    token: token && { ...token },
+    targets: targets.map((target) => ({ ...target })),
+  };
 }

@@ -67,7 +67,12 @@ export class RpcRequestObserver implements RpcObserver {
     return audit;
   }
 
-  onFinished({ method, from, audit }: Pick<RpcCall, "method" | "from" | "audit">, args: Fields, begun: Millis, error?: unknown): void {
+  onFinished(
+    { method, from, audit }: Pick<RpcCall, "method" | "from" | "audit">,
+    args: Fields,
+    begun: Millis,
+    error?: unknown,
+  ): void {
     const now = this.#clock.monotonic();
     const secret = secretOf(args);
     this.#requests.count(from, secret, method, now);
@@ -78,7 +83,17 @@ export class RpcRequestObserver implements RpcObserver {
 
     const isBlocking = method === subscribeMethod || (!auditedMethods.has(method) && Boolean(args.value("MinQueryIndex")));
     const datacenter = textField(args, "Datacenter");
-    this.#requests.report({ protocol: "rpc", operation: method, from, secret, duration, isBlocking, audit, errorCode, datacenter });
+    this.#requests.report({
+      protocol: "rpc",
+      operation: method,
+      from,
+      secret,
+      duration,
+      isBlocking,
+      audit,
+      errorCode,
+      datacenter,
+    });
   }
 }
 

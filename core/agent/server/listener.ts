@@ -7,13 +7,12 @@
  *              ──► a protocol of a plugin                         plugins/grpc
  */
 
-import type { RequestsApi } from "../../api/requests.ts";
-import { RpcRequestObserver } from "../requests/rpc.ts";
 import { permissionsTo } from "../../acl/operations.ts";
 import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
+import type { RequestsApi } from "../../api/requests.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
 import { Fields } from "../../codec/fields.ts";
@@ -28,6 +27,7 @@ import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/serv
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import { RpcRequestObserver } from "../requests/rpc.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";

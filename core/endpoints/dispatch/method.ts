@@ -1,6 +1,7 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
-import { auditCommand } from "../../api/audit.ts";
+
 import type { AclApi } from "../../api/acl.ts";
+import { auditCommand } from "../../api/audit.ts";
 import type { BlockingOptions, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Fields } from "../../codec/fields.ts";

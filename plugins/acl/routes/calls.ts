@@ -1,5 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
-import { auditAclRequest } from "../audit.ts";
+
 import { type BlockingOptions, effectiveWait, type LogIndex, type Rpc } from "../../../core/agent/internal.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
 import {
@@ -12,6 +12,7 @@ import {
   metaHeaders,
   parseWriteOptions,
 } from "../../http/internal.ts";
+import { auditAclRequest } from "../audit.ts";
 import type { AclAdminApi, AclRequest } from "../requests.ts";
 
 export interface RouteContext extends ApiContext {

@@ -1,5 +1,5 @@
 /** The methods of ACL on the server port: the call for each request, and its handler. */
-import { auditAclRequest } from "../audit.ts";
+
 import {
   aclTableNames,
   type Call,
@@ -24,6 +24,7 @@ import {
   writeCall,
 } from "../../../core/agent/internal.ts";
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
+import { auditAclRequest } from "../audit.ts";
 import {
   type AclAdminApi,
   type AclReplicationStatus,

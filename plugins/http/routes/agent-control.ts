@@ -1,6 +1,5 @@
 /** /v1/agent/: the agent itself, its members, its metrics, joining, leaving and reloading. */
 
-import { agentCallersRoute } from "./agent-callers.ts";
 import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { effectiveNodeMeta } from "../../../core/config/config.ts";
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
@@ -16,6 +15,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty } from "../query.ts";
 import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
+import { agentCallersRoute } from "./agent-callers.ts";
 import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";

@@ -1,9 +1,9 @@
 /** /v1/changes: the stream of changes, as a blocking query or as server-sent events. */
 
-import type { RetentionHorizon } from "../../../core/catalog/model/changes.ts";
 import { type ChangeBatch, type ChangeReadContext, nextChanges, readChanges } from "../../../core/api/changes.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import type { CachedResult } from "../../../core/api/store.ts";
+import type { RetentionHorizon } from "../../../core/catalog/model/changes.ts";
 import {
   type Change,
   type ChangeSelection,

@@ -35,7 +35,16 @@ function setUp() {
     ],
   });
   const report = (fields: Partial<FinishedRequest>): void =>
-    monitor.report({ protocol: "rpc", operation: "KVS.Apply", from, secret: "secret-a", duration: 1, isBlocking: false, errorCode: undefined, ...fields });
+    monitor.report({
+      protocol: "rpc",
+      operation: "KVS.Apply",
+      from,
+      secret: "secret-a",
+      duration: 1,
+      isBlocking: false,
+      errorCode: undefined,
+      ...fields,
+    });
   return { clock, lines, monitor, report, lookups: () => lookups };
 }
 
@@ -65,7 +74,8 @@ describe("slow requests", () => {
   it("blocking RPCs and subscriptions are never slow, but a write cannot pose as one", async () => {
     const { clock, lines, monitor } = setUp();
     const observer = new RpcRequestObserver(monitor, clock);
-    const finish = (method: string, args: Encodable) => observer.onFinished({ method, from }, new Fields(decode(encode(args))), 0);
+    const finish = (method: string, args: Encodable) =>
+      observer.onFinished({ method, from }, new Fields(decode(encode(args))), 0);
     clock.skip(60_000);
     finish("KVS.Get", { MinQueryIndex: 7 });
     finish("Health.Subscribe", {});

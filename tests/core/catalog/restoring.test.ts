@@ -326,7 +326,8 @@ describe("query indexes after a restore", () => {
 describe("the times of restores", () => {
   it("a restore gets the time of the next command that has one, and a restart keeps the last 16", () => {
     const server = new Server();
-    const restoresAt = ({ catalog }: Server) => catalog.evaluate({ kind: "changes" }).result.find((item) => item.kind === "horizon")?.restores;
+    const restoresAt = ({ catalog }: Server) =>
+      catalog.evaluate({ kind: "changes" }).result.find((item) => item.kind === "horizon")?.restores;
     const backup = server.backup();
     for (let now = 1; now <= 20; now++) {
       server.apply(...restoring(backup), set("without a time", ""));

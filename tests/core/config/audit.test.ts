@@ -2,7 +2,8 @@ import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { configHost } from "./host.ts";
 
-const load = (block: string) => loadConfig({ ...emptySources, fragments: ['data_dir = "/data"', `audit { ${block} }`] }, configHost());
+const load = (block: string) =>
+  loadConfig({ ...emptySources, fragments: ['data_dir = "/data"', `audit { ${block} }`] }, configHost());
 
 describe("the block audit", () => {
   it("the block audit takes the example of Consul Enterprise without a warning", async () => {
@@ -17,7 +18,14 @@ describe("the block audit", () => {
       isEnabled: true,
       rpcEnabled: true,
       sinks: [
-        { name: "My sink", path: "/tmp/audit.json", mode: 0o640, rotateBytes: 25165824, rotateDuration: 86_400_000, rotateMaxFiles: 15 },
+        {
+          name: "My sink",
+          path: "/tmp/audit.json",
+          mode: 0o640,
+          rotateBytes: 25165824,
+          rotateDuration: 86_400_000,
+          rotateMaxFiles: 15,
+        },
         { name: "out", path: "/dev/stdout", mode: 0o600, rotateBytes: 0, rotateDuration: 0, rotateMaxFiles: 0 },
       ],
     });

@@ -64,16 +64,20 @@ describe("the files of an audit sink", () => {
     await file.append("z");
   });
 
-  itExceptOn({ win32: "Windows has no modes" }, "an audit file gets its mode whatever the umask, and is never a link", async () => {
-    const { folder, path, open } = setUp({ mode: 0o666 });
-    await open().append("1\n");
-    assert.equal(statSync(path).mode & 0o777, 0o666);
+  itExceptOn(
+    { win32: "Windows has no modes" },
+    "an audit file gets its mode whatever the umask, and is never a link",
+    async () => {
+      const { folder, path, open } = setUp({ mode: 0o666 });
+      await open().append("1\n");
+      assert.equal(statSync(path).mode & 0o777, 0o666);
 
-    renameSync(path, join(folder, "victim"));
-    symlinkSync(join(folder, "victim"), path);
-    await assert.rejects(open().append("2\n"));
-    assert.equal(readFileSync(path, "utf8"), "1\n");
-  });
+      renameSync(path, join(folder, "victim"));
+      symlinkSync(join(folder, "victim"), path);
+      await assert.rejects(open().append("2\n"));
+      assert.equal(readFileSync(path, "utf8"), "1\n");
+    },
+  );
 });
 
 describe("the lines of an audit sink", () => {

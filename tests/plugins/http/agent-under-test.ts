@@ -4,7 +4,6 @@
  * tests/cases/http was recorded.
  */
 
-import { RequestMonitor } from "../../../core/agent/requests/requests.ts";
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
@@ -12,6 +11,7 @@ import { PluginCheckTypes } from "../../../core/agent/checks/plugin-types.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
+import { RequestMonitor } from "../../../core/agent/requests/requests.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
@@ -108,7 +108,14 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     version: "1.8.7",
     store: Object.assign(store, { counted: <Result>(call: () => Promise<Result>) => call() }),
     cache: new AgentCache({ store, clock, random, tokens, acl: disabledAclApi, metrics: silentMetrics, config: () => config }),
-    requests: new RequestMonitor({ clock, logger, metrics: silentMetrics, hasAcls: false, acl: () => disabledAclApi, members: () => [] }),
+    requests: new RequestMonitor({
+      clock,
+      logger,
+      metrics: silentMetrics,
+      hasAcls: false,
+      acl: () => disabledAclApi,
+      members: () => [],
+    }),
     local,
     cluster: createCluster(),
     autopilot: { configuration: notServed, configure: notServed, health: notServed },
