@@ -116,7 +116,7 @@ export class AgentStore implements StoreApi {
       this.#requestLimiter?.admitCommand(command.kind);
       const sent = this.#withToken(options);
       const written = command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
-      return options.audit === undefined ? written : auditCommand(options.audit, command, written);
+      return auditCommand(options, command, written);
     } catch (error) {
       return Promise.reject(error);
     }

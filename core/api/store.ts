@@ -45,7 +45,7 @@ export interface WriteOptions {
   /** As in {@link ReadOptions}. The write may be carried out anyway. */
   readonly cancel?: Cancel;
   /** @unstable `agent.store.write` adds the command's targets and outcome to it. */
-  readonly audit?: AuditDetails;
+  readonly audit?: AuditDetails | undefined;
 }
 
 export interface BlockingOptions {

@@ -1,4 +1,6 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
+import { auditCommand } from "../api/audit.ts";
+import type { StoreApi } from "../api/store.ts";
 import { applyPreparedQuery, preparedQueryLookup, requirePreparedQuery } from "../api/prepared-queries.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
 import type { ConnectCommandOf, PreparedQuery, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
@@ -41,9 +43,10 @@ const preparedLookup: ReadMethod<"preparedLookup"> = {
 export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLookup };
 
 export function preparedQueryHandlers(served: HandlerContext & { readonly crypto: Crypto }): readonly NamedHandler[] {
-  const apply: RpcHandler = async (args, { cancel }) => {
-    const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel };
-    return applyPreparedQuery(served, args.text("Op"), decodeQuery(args.fields("Query")), options);
+  const apply: RpcHandler = async (args, call) => {
+    const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
+    const write: StoreApi["write"] = (command, where) => auditCommand(call, command, served.store.write(command, where));
+    return applyPreparedQuery({ store: { write }, crypto: served.crypto }, args.text("Op"), decodeQuery(args.fields("Query")), options);
   };
   return [["PreparedQuery.Apply", apply]];
 }

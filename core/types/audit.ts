@@ -62,6 +62,8 @@ export class AuditDetails {
   readonly targets: AuditTarget[] = [];
   /** A handler sets this to false if the request turns out to be a read. */
   isWrite = true;
+  /** The datacenter of the write, which the body of a request may name. */
+  datacenter: string | undefined;
   /** The cause of a failure, also of one that the handler reports in a successful response. */
   errorCode: string | undefined;
 

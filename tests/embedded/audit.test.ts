@@ -41,7 +41,7 @@ async function send(agent: AgentHandle, line: string, body?: unknown, token = ma
   const [method = "", path = ""] = line.split(" ");
   const encoded = body === undefined || typeof body === "string" ? (body ?? null) : JSON.stringify(body);
   const response = await agent.fetch(path, { method, body: encoded, headers: { "X-Consul-Token": token } });
-  return JSON.parse((await response.text()).replace(/^[^{["t].*/s, "") || "null");
+  return response.headers.get("Content-Type") === "application/json" ? response.json() : response.text();
 }
 
 const short = (id: string): string => `${id.slice(0, 8)}<hidden>`;
@@ -129,8 +129,10 @@ describe("the audit log of a server and a client agent with ACLs", () => {
   it("a server audits events and restores that arrive on its server port", async () => {
     await send(client, "PUT /v1/event/fire/deploy");
     await serverLog.find("Internal.EventFire [fire event deploy] success");
-    await send(client, "PUT /v1/snapshot", "no archive", weak.SecretID);
-    await serverLog.find("Snapshot.Restore denied permission-denied");
+    const headers = { "X-Consul-Token": managementSecret };
+    const body = await (await client.fetch("/v1/snapshot", { headers })).arrayBuffer();
+    await client.fetch("/v1/snapshot", { method: "PUT", headers, body });
+    await serverLog.find("Snapshot.Restore success");
   });
 
   it("a server audits a denied gRPC write", async () => {
@@ -148,7 +150,7 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     await send(client, "GET /v1/kv/allowed", undefined, weak.SecretID);
     await send(client, "PUT /v1/kv/d", "1", weak.SecretID);
     await send(client, "PUT /v1/txn", txn, weak.SecretID);
-    await send(client, "PUT /v1/txn", [{ KV: { Verb: "get", Key: "a" } }], weak.SecretID);
+    await send(client, "PUT /v1/txn", [{ KV: { Verb: "check-not-exists", Key: "a" } }], weak.SecretID);
 
     const denials = [
       [clientLog, "GET /v1/kv/allowed"],
@@ -174,6 +176,7 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     const session = await send(client, "PUT /v1/session/create", { Node: "s" });
     const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Token: token.SecretID });
     const secret = token.SecretID;
+    assert.ok(secret && session.ID && query.ID, JSON.stringify([token, session, query]));
 
     await send(client, `PUT /v1/kv/locked?acquire=${session.ID}&token=${managementSecret}`, value);
     await send(client, `PUT /v1/session/renew/${session.ID}`);
@@ -261,7 +264,20 @@ describe("the audit log in a cluster", () => {
     await using _agent = await createAgent({ plugins: [plugin], config: { ...aclConfig, connect: { enabled: true } } });
     const reads = new Set<string>(Object.values(readMethods).map(({ method }) => method));
     const others = methods.filter((method) => !auditedMethods.has(method) && !reads.has(method));
-    const exempt = "PLACEHOLDER";
+    // Reads, the two writes on a timer, and writes that this server refuses or ignores.
+    const exempt = `ACL.Authorize ACL.Bootstrap ACL.Denials ACL.Explain ACL.Get ACL.GetPolicy ACL.List ACL.PolicyBatchRead
+      ACL.PolicyResolve ACL.ReplicationStatus ACL.RoleBatchRead ACL.RoleResolve ACL.Suggest ACL.TokenBatchRead
+      AutoConfig.InitialConfiguration Catalog.ListDatacenters Catalog.NodeServiceList Catalog.ServiceList
+      Catalog.VirtualIPForService ConfigEntry.List ConnectCA.ConfigurationGet Coordinate.ListDatacenters
+      Coordinate.Update FederationState.Apply FederationState.Get FederationState.List
+      FederationState.ListMeshGateways Internal.AssignManualServiceVIPs Internal.CatalogOverview
+      Internal.ExportedPeeredServices Internal.ExportedServicesForPeer Internal.GatewayIntentions
+      Internal.IntentionUpstreams Internal.IntentionUpstreamsDestination Internal.PeeredUpstreams
+      Internal.ServiceGateways Internal.ServiceTopology Invite.List Operator.AutopilotGetConfiguration
+      Operator.AutopilotState Operator.RaftGetConfiguration Operator.ServerHealth PreparedQuery.Execute
+      PreparedQuery.ExecuteRemote Repair.Redeem Session.Renew SnapshotSchedule.LastSuccess
+      SnapshotSchedule.LeaderStatus SnapshotSchedule.Refresh SnapshotSchedule.Status Status.Leader Status.Peers
+      Status.Ping Status.RaftStats`;
     assert.deepEqual(others.sort().join(" "), exempt.split(/\s+/).sort().join(" "));
     assert.deepEqual(
       [...auditedMethods].filter((method) => !methods.includes(method)),

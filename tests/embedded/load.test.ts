@@ -23,12 +23,13 @@ describe("tracing load", () => {
     const text = await (await get(server, "/v1/agent/callers")).text();
     const atServer = JSON.parse(text);
     assert.deepEqual(atServer.Sources[0].Nodes, ["client-1"]);
-    assert.deepEqual(atServer.Tokens[0], { AccessorID, Description: "poller", Requests: 200 });
+    // The token has also read itself once.
+    assert.deepEqual(atServer.Tokens[0], { AccessorID, Description: "poller", Requests: 201 });
     assert.deepEqual(atServer.Operations[0], { Operation: "KVS.Get", Requests: 200 });
     assert.ok(!text.includes(secret) && !text.includes(managementSecret));
 
     const atClient = await (await get(client, "/v1/agent/callers")).json();
-    assert.deepEqual(atClient.Tokens[0], atServer.Tokens[0]);
+    assert.deepEqual(atClient.Tokens[0], { AccessorID, Description: "poller", Requests: 200 });
     assert.deepEqual(atClient.Operations[0], { Operation: "GET /v1/kv/", Requests: 200 });
 
     const agentReader = await tokenWith(server.fetch, hcl("agent_prefix::read"));

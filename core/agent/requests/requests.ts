@@ -148,7 +148,8 @@ export class RequestMonitor implements RequestsApi {
   }
 
   async #audit(request: FinishedRequest): Promise<void> {
-    const { protocol, duration, from, operation, path, datacenter, userAgent, status, audit } = request;
+    const { protocol, duration, from, operation, path, userAgent, status, audit } = request;
+    const datacenter = audit?.datacenter ?? request.datacenter;
     const time = this.#options.clock.wall();
     const event: AuditEvent = {
       time,

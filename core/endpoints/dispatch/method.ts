@@ -90,8 +90,8 @@ export async function writeCommandForRpc(
   call: RpcCall,
 ): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
-  const written = store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
-  const result = await (call.audit === undefined ? written : auditCommand(call.audit, command, written));
+  const options = { datacenter, token: args.text("Token"), cancel: call.cancel };
+  const result = await auditCommand(call, command, store.write(command, options));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }

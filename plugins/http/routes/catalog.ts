@@ -268,6 +268,7 @@ async function deregister(context: ApiContext, request: HttpRequest): Promise<Ht
 function target(context: ApiContext, request: HttpRequest, body: DecodedFields): WriteOptions {
   const datacenter = asString(body["Datacenter"]);
   const token = readToken(request);
-  const here = token === undefined ? { cancel: request.cancel } : { cancel: request.cancel, token };
+  const { cancel, audit } = request;
+  const here = { cancel, ...(token !== undefined && { token }), ...(audit && { audit }) };
   return datacenter === "" || datacenter === context.agent.config.datacenter ? here : { ...here, datacenter };
 }

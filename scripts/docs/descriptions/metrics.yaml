@@ -11,6 +11,8 @@ The agent:
     in effect, and otherwise 0. A restart may undo such a change.
   audit.dropped: Entries that [the audit log](../guides/audit-log.md#when-entries-are-dropped) or a
     plugin's audit sink has dropped.
+  agent.warnings: The number of the agent's current warnings that have this `code` and `severity`. The series
+    exists only while there is such a warning. The troubleshooting guide explains each code.
   cache.hit: Reads that the agent's cache answered with an entry that it had.
   cache.miss: Reads for which the agent's cache had to fetch the answer.
   agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` is about the
