@@ -35,7 +35,7 @@ export interface FinishedRequest extends Pick<AuditEvent, "protocol" | "operatio
   readonly userAgent?: string | undefined;
 }
 
-/** Each list has the highest count first. A count is never higher than the true one. */
+/** Each list has the highest count first. At high rates, the counts are estimates. */
 export interface BusiestCallers {
   /** The length of the time that the counts cover. It ends now. */
   readonly period: Millis;

@@ -23,9 +23,9 @@ export class SpaceSaving {
     this.#capacity = capacity;
   }
 
-  add(key: string): void {
+  add(key: string, weight = 1): void {
     const counter = this.#byKey.get(key) ?? this.#assignCounter(key);
-    counter.count++;
+    counter.count += weight;
     this.#siftDown(counter);
   }
 

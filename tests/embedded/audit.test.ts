@@ -174,15 +174,15 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     const value = "hunter2-hunter2";
     const token = await send(client, "PUT /v1/acl/token", {});
     const session = await send(client, "PUT /v1/session/create", { Node: "s" });
-    const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Token: token.SecretID });
+    const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Session: session.ID, Token: token.SecretID });
     const secret = token.SecretID;
     assert.ok(secret && session.ID && query.ID, JSON.stringify([token, session, query]));
 
     await send(client, `PUT /v1/kv/locked?acquire=${session.ID}&token=${managementSecret}`, value);
     await send(client, `PUT /v1/session/renew/${session.ID}`);
-    await send(client, `PUT /v1/session/destroy/${session.ID}`);
     await send(client, `GET /v1/query/${query.ID}/execute`, undefined, "guessed-secret");
     await send(client, `DELETE /v1/query/${query.ID}`);
+    await send(client, `PUT /v1/session/destroy/${session.ID}`);
     await send(client, "PUT /v1/acl/bootstrap", { BootstrapSecret: secret });
     await send(client, "PUT /v1/acl/token", { AccessorID: secret });
     await send(client, "POST /v1/acl/login", { AuthMethod: "none", BearerToken: value });

@@ -1,4 +1,7 @@
-/** Counts recent requests by source, by token and by operation, in bounded memory. */
+/**
+ * Counts recent requests by source, by token and by operation, in bounded memory. At high rates it
+ * looks only at a sample, so that its cost hardly grows with the load.
+ */
 import { SpaceSaving } from "../../structures/space-saving.ts";
 import type { Millis } from "../../types/ids.ts";
 
@@ -6,6 +9,10 @@ import type { Millis } from "../../types/ids.ts";
 const countersMax = 512;
 /** A result covers the current window and the one before it, so it never starts from zero. */
 const windowLength: Millis = 60_000;
+/** After each so many requests within a second, the mean gap between samples grows by one. */
+const exactPerSecond = 500;
+/** Its multiples vary the gaps evenly, so that callers who take turns are sampled alike. */
+const goldenRatio = 0.618_033_988_749_895;
 
 type Dimension = "sources" | "secrets" | "operations";
 
@@ -27,6 +34,12 @@ export class RequestCounts {
   #current = new Window();
   #previous: Window | undefined;
   #currentStart: Millis;
+  #secondStart: Millis = Number.NEGATIVE_INFINITY;
+  #requestsInSecond = 0;
+  #samples = 0;
+  /** The next sample stands for `gap` requests, of which `sinceSample` have arrived. */
+  #gap = 1;
+  #sinceSample = 0;
 
   constructor(now: Millis) {
     this.#currentStart = now;
@@ -37,9 +50,12 @@ export class RequestCounts {
     this.#advance(now);
     const window = this.#current;
     window.requests++;
-    window.sources.add(source);
-    window.operations.add(operation);
-    if (secret !== undefined) window.secrets.add(secret);
+
+    const weight = this.#sample(now);
+    if (weight === 0) return;
+    window.sources.add(source, weight);
+    window.operations.add(operation, weight);
+    if (secret !== undefined) window.secrets.add(secret, weight);
   }
 
   top(rowsMax: number, now: Millis): TopCounts {
@@ -59,6 +75,27 @@ export class RequestCounts {
       secrets: rank("secrets"),
       operations: rank("operations"),
     };
+  }
+
+  /** Returns the number of requests that this one stands for, or 0 if it is skipped. */
+  #sample(now: Millis): number {
+    if (now - this.#secondStart >= 1000) {
+      this.#secondStart = now;
+      this.#requestsInSecond = 0;
+      // The rest of a burst must not be counted for a caller who comes much later.
+      this.#gap = 1;
+      this.#sinceSample = 0;
+    }
+    this.#requestsInSecond++;
+    this.#sinceSample++;
+    if (this.#sinceSample < this.#gap) return 0;
+
+    const weight = this.#gap;
+    const meanGap = 1 + Math.floor(this.#requestsInSecond / exactPerSecond);
+    this.#samples++;
+    this.#gap = 1 + Math.floor(((this.#samples * goldenRatio) % 1) * (2 * meanGap - 1));
+    this.#sinceSample = 0;
+    return weight;
   }
 
   #advance(now: Millis): void {

@@ -109,14 +109,16 @@ describe("the busiest callers", () => {
     assert.deepEqual(operations[0], { operation: "KVS.Get", requests: 5 });
   });
 
-  it("a busy caller is found among 100,000 others, and only 20 rows are returned", async () => {
+  it("a caller with a tenth of 100,000 requests in a second is estimated within 20 %, among 20 rows", async () => {
     const { monitor } = setUp();
     for (let count = 0; count < 100_000; count++) {
-      monitor.count({ host: `host-${count}`, port: 1 }, `guess-${count}`, "KVS.Get", 0);
-      if (count % 100 === 0) monitor.count(from, "secret-a", "KVS.Get", 0);
+      if (count % 10 === 0) monitor.count(from, "secret-a", "KVS.Get", 0);
+      else monitor.count({ host: `host-${count}`, port: 1 }, `guess-${count}`, "KVS.Get", 0);
     }
-    const { sources, tokens } = await monitor.busiestCallers();
-    assert.deepEqual([sources.length, sources[0]?.requests, tokens[0]?.token?.accessorId], [20, 1000, "accessor-a"]);
+    const { requests, sources, tokens } = await monitor.busiestCallers();
+    assert.deepEqual([requests, sources.length, sources[0]?.address], [100_000, 20, from.host]);
+    assert.ok(Math.abs((sources[0]?.requests ?? 0) - 10_000) < 2000, String(sources[0]?.requests));
+    assert.equal(tokens.find(({ token }) => token?.accessorId === "accessor-a")?.requests, sources[0]?.requests);
   });
 
   it("a request stays in the counts for one to two minutes", async () => {
