@@ -267,3 +267,8 @@ export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
+
+// The audit log.
+
+export { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
+export { errorCodeOf } from "../types/errors.ts";

@@ -31,6 +31,7 @@ import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { PluginStatus } from "./plugins.ts";
+import type { RequestsApi } from "./requests.ts";
 import type { StoreApi } from "./store.ts";
 
 /**
@@ -59,6 +60,8 @@ export interface AgentApi {
   readonly cache: CacheApi;
   /** @unstable */
   readonly cacheBudget?: CacheBudget;
+  /** @unstable */
+  readonly requests: RequestsApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;

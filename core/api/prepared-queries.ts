@@ -76,7 +76,7 @@ export function preparedQueryLookup(id: string): QueryOf<"preparedQuery"> {
  * and Consul's text, and as `store.write` does.
  */
 export async function applyPreparedQuery(
-  { store, crypto }: { readonly store: StoreApi; readonly crypto: Crypto },
+  { store, crypto }: { readonly store: Pick<StoreApi, "write">; readonly crypto: Crypto },
   operation: string,
   query: PreparedQuery,
   options: WriteOptions,

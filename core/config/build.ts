@@ -17,6 +17,7 @@ import { buildAclConfig } from "./acl.ts";
 import { listenAddresses, type NetworkInterfaceSource } from "./addresses/addresses.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { type AtlasOptions, atlasJoinEntries } from "./atlas.ts";
+import { buildAuditConfig } from "./audit.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
 import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
 import { buildConnectConfig } from "./connect.ts";
@@ -84,6 +85,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...gossip(values),
     telemetry: telemetry(values, warnings),
     ...logging(values),
+    audit: buildAuditConfig(values, settings),
     ...switches(values),
     bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap"), warnings),
     enableCentralServiceConfig: values.flag("enable_central_service_config"),

@@ -13,6 +13,7 @@ import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import type { AclConfig } from "./acl.ts";
 import type { ListenAddress } from "./addresses/addresses.ts";
+import type { AuditConfig } from "./audit.ts";
 import type { ConnectConfig } from "./connect.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 import type { PluginEntry } from "./plugins.ts";
@@ -230,6 +231,7 @@ export interface AgentConfig {
   readonly logRotateDuration: Millis;
   /** How many older log files are kept. 0 keeps all of them, a negative number keeps none. */
   readonly logRotateMaxFiles: number;
+  readonly audit: AuditConfig;
   /** Whether the agent reads its configuration files again when one of them changes. */
   readonly autoReloadConfig: boolean;
   /** See snapshot-copy.ts. Implies `server` and `bootstrap`. */

@@ -17,6 +17,8 @@ const builtInFeatures = [
 ];
 /** These plugins can be deleted, too, and use only what `proconsul/unstable` exports. */
 const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule", "kubernetes-sync"];
+/** These use only the stable interface, `proconsul/plugin`, so they come after its adapter. */
+const stableOnly = ["audit"];
 const optional = [...builtInFeatures, ...publicOnly];
 
 const layers = {
@@ -57,7 +59,7 @@ const layers = {
   ],
   agent: [
     ["core/agent/acl", "core/agent/checks"],
-    ["core/agent/cache", "core/agent/events", "core/agent/members"],
+    ["core/agent/cache", "core/agent/events", "core/agent/members", "core/agent/requests"],
     ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
     ["core/agent/client", "core/agent/server/raft", "core/agent/server/subscriptions"],
     ["core/agent/server", "core/agent/cluster-warnings"],
@@ -74,6 +76,7 @@ const layers = {
     ["adapters/plugin/support"],
     ["adapters/plugin/extensions"],
     ["adapters/plugin"],
+    stableOnly.map((name) => `plugins/${name}`),
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/compose/build", "adapters/client/node-http"],
@@ -84,4 +87,4 @@ const layers = {
   ],
 };
 
-module.exports = { layers, optional, publicOnly };
+module.exports = { layers, optional, publicOnly, stableOnly };

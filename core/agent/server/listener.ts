@@ -12,6 +12,7 @@ import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
+import type { RequestsApi } from "../../api/requests.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
 import { Fields } from "../../codec/fields.ts";
@@ -27,6 +28,7 @@ import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import { RpcRequestObserver } from "../requests/rpc.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
@@ -46,6 +48,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly acl: AclApi;
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
+  readonly requests: RequestsApi;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -63,8 +66,10 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
+  const observer = new RpcRequestObserver(options.requests, clock);
   const snapshots: SnapshotServerOptions = {
     clock,
+    observer,
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
     async admit({ datacenter: of, token, isRestore }) {
@@ -94,6 +99,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       // These are not forwarded, because a forwarded call has only one reply.
       ...subscribeHandlers({ ...options, clock, datacenter }),
     ]),
+    observer,
     acceptor: options.tls.acceptor(),
     unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([

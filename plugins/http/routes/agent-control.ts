@@ -15,6 +15,7 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty } from "../query.ts";
 import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
+import { agentCallersRoute } from "./agent-callers.ts";
 import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
@@ -32,6 +33,7 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...memberFailureEvidenceRoutes(context),
     agentPluginsRoute(context),
+    agentCallersRoute(context),
     agentWarningsRoute(context),
     memberWarningsRoute(context),
     agentTokenRoute(context),

@@ -154,7 +154,6 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
   const sync = new AntiEntropy({
     ...ports,
-    warnings: noWarnings,
     node: () => node,
     cluster,
     store: servers.store,
