@@ -34,6 +34,20 @@ export function banner(config: AgentConfig, nodeId: string): string {
   return `${rows.join("\n")}\n\n==> Log data will now stream in as it occurs:\n\n`;
 }
 
+/** The most important rows of the banner, as the fields of a log line. */
+export function bannerFields(config: AgentConfig, nodeId: string): Readonly<Record<string, unknown>> {
+  return {
+    version: config.reportedVersion,
+    proconsul: proconsulVersion,
+    node_id: nodeId,
+    node_name: config.nodeName,
+    datacenter: config.datacenter,
+    server: config.server,
+    advertise_addr: config.advertiseAddr,
+    web_ui: uiLocation(config),
+  };
+}
+
 /** Where a browser on this machine finds the web UI. Undefined if the agent does not serve it. */
 function uiLocation({ ui, uiDir, uiContentPath, httpAddrs, httpsAddrs }: AgentConfig): string | undefined {
   if (!ui && uiDir === "") return undefined;

@@ -43,7 +43,7 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
         const { logger, host } = runtime;
         logger.setLevel(level);
         logger.setJson(json);
-        host.outputInBackground((lines) => `    ${logger.line("warn", "proxy", "Dropped log lines", { lines })}\n`);
+        host.outputInBackground((lines) => `${logger.line("warn", "proxy", "Dropped log lines", { lines })}\n`);
         logger.openGate();
       },
     },

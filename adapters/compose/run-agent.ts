@@ -33,7 +33,7 @@ import type { RootLogger } from "../shared/logger.ts";
 import type { MetricsReader } from "../shared/metrics.ts";
 import { formatMetricsSignalDump } from "../shared/metrics-text.ts";
 import { duplicateWindow } from "../shared/stop-events.ts";
-import { banner } from "./banner.ts";
+import { AgentOutput } from "./agent-output.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
 import { type Feature, refuseUnsupportedServices, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
@@ -64,12 +64,16 @@ export interface RunAgentOptions {
 
 /**
  * Resolves with the exit code. If the configuration is invalid, rejects with `config-invalid`
- * before anything is started.
+ * before anything is started. With `log_json`, every error is printed as a JSON line instead.
  */
 export function runAgent(options: RunAgentOptions): Promise<number> {
-  return run(options).catch((error: unknown) => {
+  const output = new AgentOutput(options.runtime);
+  return run(options, output).catch((error: unknown) => {
     const isConfigError = error instanceof AgentError && error.code === "config-invalid";
-    throw isConfigError ? new AgentError(error.code, { message: withRemedy(error.message), cause: error }) : error;
+    const failure = isConfigError ? new AgentError(error.code, { message: withRemedy(error.message), cause: error }) : error;
+    if (!output.isJson) throw failure;
+    output.stderr("error", messageOf(failure));
+    return 1;
   });
 }
 
@@ -81,29 +85,31 @@ function withRemedy(reason: string): string {
     : `${reason}. The agent must read its configuration and keys (chown -R root:GROUP FOLDER; chmod -R g+rX FOLDER), and own its data and log (chown -R USER FOLDER)`;
 }
 
-async function run(given: RunAgentOptions): Promise<number> {
+async function run(given: RunAgentOptions, output: AgentOutput): Promise<number> {
   const container = new AgentContainer(given);
   const options = { ...given, runtime: container.runtime as RunAgentOptions["runtime"] };
   const { runtime, without = [] } = options;
   const { host, logger } = runtime;
   const joinCode = host.env["CONSUL_JOIN_CODE"];
-  const print = (sentence: string): void => host.stdout(`==> ${sentence}\n`);
+  const print = (sentence: string): void => output.printProgress(sentence);
   const defaults = { runtime, plugins: container.builtInPlugins(), joinCode, print };
-  const sources = withFeaturesOff(withPluginDefaults(sourcesFromFlags(options.flags), defaults), without);
-  const readConfig = async (): Promise<AgentConfig> => {
-    const read = await loadConfig(sources, host);
+  const fromFlags = sourcesFromFlags(options.flags);
+  output.setJson(fromFlags.scalars.get("log_json") === true);
+  const sources = withFeaturesOff(withPluginDefaults(fromFlags, defaults), without);
+  const readConfig = async (from = sources): Promise<AgentConfig> => {
+    const read = await loadConfig(from, host);
     requireConfiguredFeatures(read, without);
     return read;
   };
-  const config = await readConfig();
+  const config = await readConfig(settingLogFormat(sources, output));
   const log = logger.child("agent");
   logger.setLevel(config.logLevel);
-  logger.setJson(config.logJson);
-  const files = withSyslog(await openLogFile(config, runtime), followBySyslog(config, logger, host));
+  output.setJson(config.logJson);
+  const files = withSyslog(await openLogFile(config, runtime, output), followBySyslog(config, runtime, output));
   const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
-  const prepared = await preparePlugins(container, options, config);
-  host.outputInBackground((lines) => `    ${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
-  host.stdout("==> Starting Consul agent...\n");
+  const prepared = await preparePlugins(container, options, config, output);
+  host.outputInBackground((lines) => `${logger.line("warn", "agent", "Dropped log lines", { lines })}\n`);
+  output.printProgress("Starting Consul agent...");
   let failure: string | undefined;
   const exit = async (code: number): Promise<number> => {
     // Operators read the end of the log first, and the shutdown has logged much since the failure.
@@ -118,13 +124,13 @@ async function run(given: RunAgentOptions): Promise<number> {
   let running: Agent | undefined;
   const states = new SystemdNotifier(host, log);
   states.feedWatchdog(runtime.clock);
-  const signals = followSignals(runtime, states, () => running);
+  const signals = followSignals(runtime, states, output, () => running);
   const onEnd: Start["onEnd"] = (code, reason) => {
     failure ??= reason;
     signals.end(code);
   };
   try {
-    running = await start(options, { prepared, readConfig, sources, config, createServer, files, states, onEnd });
+    running = await start(options, { prepared, readConfig, sources, config, createServer, files, states, output, onEnd });
   } catch (error) {
     logger.openGate();
     log.log("error", "Error starting agent", { error: withRemedy(messageOf(error)) });
@@ -148,14 +154,31 @@ async function run(given: RunAgentOptions): Promise<number> {
   return new Promise<never>(() => {});
 }
 
+/** Sets the format as soon as the files are parsed, so that it holds for errors in their values. */
+function settingLogFormat(sources: ConfigSources, output: AgentOutput): ConfigSources {
+  return {
+    ...sources,
+    async defaultsFor(given) {
+      output.setJson(given.get("log_json") === true);
+      return (await sources.defaultsFor?.(given)) ?? new Map();
+    },
+  };
+}
+
 /** This agent owns its process, so it also catches the errors that plugins leave uncaught. */
 async function preparePlugins(
   container: AgentContainer,
   options: RunAgentOptions,
   config: AgentConfig,
+  output: AgentOutput,
 ): Promise<PreparedPlugins> {
   const { runtime, plugins, without = [] } = options;
   const hasUserPlugins = config.plugins.length > 0 || !plugins.every(isInternalPlugin);
+  if (output.isJson) {
+    const { exitAtUncaughtError, redirectConsole } = await import("./loading/json-console.ts");
+    redirectConsole(output);
+    if (!hasUserPlugins) exitAtUncaughtError(output);
+  }
   const uncaught = hasUserPlugins ? (await import("./loading/uncaught.ts")).catchUncaught(runtime) : undefined;
   return container.preparePlugins({
     runtime,
@@ -172,7 +195,12 @@ async function preparePlugins(
  * takes effect after it. SIGHUP has no effect until then, as a starting agent reads its
  * configuration anyway.
  */
-function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotifier, running: () => Agent | undefined) {
+function followSignals(
+  runtime: RunAgentOptions["runtime"],
+  states: SystemdNotifier,
+  output: AgentOutput,
+  running: () => Agent | undefined,
+) {
   const { host, logger, metrics, clock } = runtime;
   const log = logger.child("agent");
   let end: (outcome: Outcome) => void = () => {};
@@ -189,7 +217,10 @@ function followSignals(runtime: RunAgentOptions["runtime"], states: SystemdNotif
       .during(agent.reload())
       .catch((error: unknown) => log.log("error", "Failed to reload configuration", { error: messageOf(error) }));
   });
-  host.onSignal("SIGUSR1", () => host.stderr(formatMetricsSignalDump(metrics, clock)));
+  host.onSignal("SIGUSR1", () => {
+    const lines = formatMetricsSignalDump(metrics, clock).split("\n");
+    for (const line of lines) if (line !== "") output.stderr("info", line);
+  });
   return { ended, end: (code: number) => end({ kind: "ended", code }) };
 }
 
@@ -201,11 +232,12 @@ interface Start {
   readonly createServer: AgentDependencies["createServer"];
   readonly files: LogFiles;
   readonly states: SystemdNotifier;
+  readonly output: AgentOutput;
   readonly onEnd: (code: number, failure?: string) => void;
 }
 
 async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): Promise<Agent> {
-  const { prepared, readConfig, sources, config, createServer, files, states, onEnd } = parts;
+  const { prepared, readConfig, sources, config, createServer, files, states, output, onEnd } = parts;
   const { host, logger } = runtime;
   const agent = await openAgent({
     runtime,
@@ -223,7 +255,7 @@ async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): 
     onJoined: () => states.joined(),
   });
   refuseUnsupportedServices(agent.hooks, without);
-  host.stdout(banner(config, agent.nodeId));
+  output.printBanner(config, agent.nodeId);
   logger.openGate();
   await agent.start();
   await prepared.waitForStart("required").catch(async (error: unknown) => {
@@ -236,7 +268,7 @@ async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): 
       if (!isDiskFailure(error)) throw new Error(message);
       logger.log("error", message);
     });
-  host.stdout("==> Consul agent running!\n");
+  output.printProgress("Consul agent running!");
   states.running();
   return agent;
 }
@@ -326,7 +358,11 @@ function withSyslog(files: LogFiles, setSyslogLevel: (level: LogLevel) => void):
  * Adds the configured log file, which receives every line too. Rejects with `config-invalid` if it
  * cannot be written for another reason than a disk that is full, read-only or broken.
  */
-async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgentOptions["runtime"]): Promise<LogFiles> {
+async function openLogFile(
+  config: AgentConfig,
+  { host, logger, clock }: RunAgentOptions["runtime"],
+  output: AgentOutput,
+): Promise<LogFiles> {
   if (config.logFile === "") return { setLevel: () => {}, flushed: async () => {} };
   const file = new LogFile({
     path: config.logFile,
@@ -336,7 +372,7 @@ async function openLogFile(config: AgentConfig, { host, logger, clock }: RunAgen
     host,
     clock,
     missing: (lines) => logger.line("warn", "agent", "Dropped log lines", { lines }),
-    onError: (reason) => host.stderr(`consul: cannot write the log file: ${reason}\n`),
+    onError: (reason) => output.stderr("error", `consul: cannot write the log file: ${reason}`),
   });
   await file.begin().catch((cause: unknown) => {
     if (isDiskFailure(cause)) return; // the first line reports it
@@ -372,16 +408,17 @@ async function writePidFile(host: Host, path: string): Promise<void> {
 /** Severities of syslog by the level that a line names. Consul 1.8 gives every line 5. */
 const severities: Readonly<Record<string, number>> = { TRACE: 7, DEBUG: 6, INFO: 5, WARN: 4, ERROR: 3 };
 const severityOfOthers = 5;
-
-interface Sinks {
-  addSink(take: (line: string) => void, options: { readonly level: LogLevel; readonly json: boolean }): () => void;
-}
+const levelInLine = /^(?:\{"@level":"|\S+ \[)(\w+)/;
 
 /**
  * Sends the log to the machine's log daemon as well, if the configuration says so. If the daemon is
  * away, its lines are lost, and the agent says so once.
  */
-function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "syslog" | "stderr">): (level: LogLevel) => void {
+function followBySyslog(
+  config: AgentConfig,
+  { host, logger }: RunAgentOptions["runtime"],
+  output: AgentOutput,
+): (level: LogLevel) => void {
   if (!config.enableSyslog) return () => {};
   if (host.syslog === undefined)
     throw new AgentError("not-supported", {
@@ -389,12 +426,12 @@ function followBySyslog(config: AgentConfig, logger: Sinks, host: Pick<Host, "sy
     });
   let hasFailed = false;
   const take = (line: string): void => {
-    const level = /^\S+ \[(\w+)\]/.exec(line)?.[1] ?? "";
+    const level = levelInLine.exec(line)?.[1]?.toUpperCase() ?? "";
     try {
       host.syslog?.({ priority: config.syslogFacility * 8 + (severities[level] ?? severityOfOthers), message: line });
       hasFailed = false;
     } catch (error) {
-      if (!hasFailed) host.stderr(`consul: the log does not reach syslog: ${messageOf(error)}\n`);
+      if (!hasFailed) output.stderr("error", `consul: the log does not reach syslog: ${messageOf(error)}`);
       hasFailed = true;
     }
   };

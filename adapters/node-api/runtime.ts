@@ -115,7 +115,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
     clock,
     level: options.logLevel ?? "info",
     json: options.logJson === true,
-    sink: options.logSink ?? ((line) => host.stdout(`    ${line}\n`)),
+    sink: options.logSink ?? ((line) => host.stdout(`${line}\n`)),
     gated: options.gated === true,
   });
   const tls = createTls(clock);

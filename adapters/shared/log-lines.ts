@@ -23,8 +23,7 @@ const paddedLevels: Readonly<Record<LogLevel, string>> = {
 };
 
 /**
- * Writes a line like Consul 1.8 (go-hclog), but without a line break and without the four spaces
- * that Consul puts in front:
+ * Writes a line like Consul (go-hclog), but without a line break:
  *
  *   2026-11-20T19:31:40.304+0800 [INFO]  agent.server.raft: message: key=value key2="quoted value"
  */

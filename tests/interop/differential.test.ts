@@ -64,7 +64,9 @@ describe("differential tests against Consul 1.8.7", { skip }, () => {
     const parts = [/raft|leadership|member joined/, /serf|Adding/, /Started|state syncer|running|Synced/];
     const told = async () => {
       const [said, expected] = [ours, theirs].map(({ agent }) => {
-        const lines = agent.output.split("\n").map((line) => maskPorts(line.replace(/^ {4}\S+ /, ""), { ...agent.ports }));
+        const lines = agent.output
+          .split("\n")
+          .map((line) => maskPorts(line.replace(/^(?: {4})?\d{4}-\S+ /, ""), { ...agent.ports }));
         // Only our agent reports that its machine was busy, and has these two rows in its banner.
         return lines.filter((line) => !/^\[DEBUG\]|This process was paused|^ +(Proconsul|Web UI): /.test(line));
       }) as [string[], string[]];

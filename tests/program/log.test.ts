@@ -1,9 +1,9 @@
 /** The agent's log, as the machine it runs on sees it. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { closeSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
-import { consulPath, freePorts, RunningAgent, request, temporaryFolder } from "../support/program.ts";
+import { consulPath, freePorts, RunningAgent, request, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 describe("the log of an agent", () => {
@@ -23,7 +23,7 @@ describe("the log of an agent", () => {
     for (const log of [agent.output, ...written, followed]) {
       const lines = log.split("\n").filter((line) => /\[(INFO|DEBUG|TRACE|WARN)\]/.test(line));
       assert.ok(lines.length > 0, log);
-      for (const line of lines) assert.match(line, /^ *\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}\+0545 \[/);
+      for (const line of lines) assert.match(line, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}\+0545 \[/);
     }
   });
 
@@ -64,9 +64,69 @@ describe("the log of an agent", () => {
       await log.said(/leader\?399x+ .*\r\n/);
       child.stdin?.write("\x03");
       const shown = (await log.end).split("\n").filter((line) => line.includes("xx"));
-      const urls = shown.map((line) => /^ +\S+ \[DEBUG\][^[]* url=(\S+) from=\S+ latency=\S+\r$/.exec(line)?.[1]);
+      const urls = shown.map((line) => /^\S+ \[DEBUG\][^[]* url=(\S+) from=\S+ latency=\S+\r$/.exec(line)?.[1]);
       assert.ok(urls.join() === targets.join(), `${new Set(urls).size} different URLs in ${urls.length} lines`);
     });
+});
+
+/** Returns the message of each line. Throws if a line is not a JSON object in the log's format. */
+function jsonMessages(output: string): string {
+  const messages = output.split(/(?<=\n)/).map((line) => {
+    assert.match(line, /^\{"@level":"\w+","@message":.*"@timestamp":.*\}\n$/);
+    return JSON.parse(line)["@message"];
+  });
+  return messages.join("\n");
+}
+
+function fileWith(name: string, content: string): string {
+  const path = join(temporaryFolder(), name);
+  writeFileSync(path, content);
+  return path;
+}
+
+describe("the output with -log-json", () => {
+  it("with -log-json, the banner, warnings, a plugin's console, the metrics dump and the shutdown are JSON lines", async () => {
+    const setup = 'console.log("two\\nlines", 3); console.error(new Error("of a plugin"));';
+    const plugin = fileWith("talks.mjs", `export default { name: "talks", setup() { ${setup} } };`);
+    const args = ["-dev", "-log-json", `-plugin=${plugin}`, "-hcl=peering { enabled = true }"];
+    const agent = await RunningAgent.start({ args });
+    await waitFor(
+      async () => agent.signal("SIGUSR1"),
+      () => agent.output.includes("][G] "),
+    );
+    agent.signal("SIGINT");
+    await agent.ended();
+    const messages = jsonMessages(agent.output);
+    for (const expected of ["Starting Consul agent", "cluster peering is left out", "two\nlines 3", "of a plugin", "Exit code"])
+      assert.ok(messages.includes(expected), `${expected} is missing from ${messages}`);
+    assert.match(agent.output, /"@message":"Agent configuration",.*"node_id":"[0-9a-f-]{36}"/);
+  });
+
+  const failures: readonly (readonly [what: string, args: () => readonly string[], message: RegExp])[] = [
+    ["a file that cannot be parsed", () => ["agent", "-log-json", `-config-file=${fileWith("a.hcl", "{")}`], /failed to parse/],
+    ["an invalid value beside log_json", () => ["agent", `-config-file=${fileWith("a.hcl", "log_json = true")}`], /data_dir/],
+    ["a port that cannot be bound", () => ["agent", "-dev", "-log-json", "-bind=192.0.2.1"], /Error starting agent/],
+    [
+      "a proxy with invalid flags",
+      () => ["connect", "proxy", "-log-json", "-service=a", "-register"],
+      /^Service: a\n.*Failed init/ms,
+    ],
+  ];
+  for (const [what, args, message] of failures)
+    it(`with JSON logs, the error for ${what} is a JSON line, and the exit code is 1`, async () => {
+      const { code, stdout, stderr } = await run(consulPath, args());
+      assert.match(jsonMessages(stdout + stderr), message);
+      assert.equal(code, 1);
+    });
+
+  it("with -log-json, the stack of an uncaught error is one JSON line, and the exit code is 1", async () => {
+    const crash = fileWith("crash.mjs", 'process.on("SIGWINCH", () => setTimeout(() => { throw new Error("crashed"); }));');
+    const env = { CONSUL_RUNTIME: "node", NODE_OPTIONS: `--import=${crash}` };
+    const agent = await RunningAgent.start({ args: ["-dev", "-log-json"], env });
+    agent.signal("SIGWINCH");
+    assert.equal((await agent.ended()).code, 1);
+    assert.match(jsonMessages(agent.output), /Error: crashed\n +at /);
+  });
 });
 
 type Output = "pipe" | "socket" | "terminal";

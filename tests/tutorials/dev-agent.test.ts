@@ -29,7 +29,7 @@ describe("consul agent -dev", () => {
     assert.match(agent.output, new RegExp(`\\n {9}Proconsul: '[\\w.-]+'\\n {12}Web UI: http://127.0.0.1:${http}/ui/\\n`));
     assert.match(
       agent.output,
-      /\n==> Log data will now stream in as it occurs:\n\n {4}\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z \[(INFO|WARN|DEBUG)\] {1,2}agent/,
+      /\n==> Log data will now stream in as it occurs:\n\n\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z \[(INFO|WARN|DEBUG)\] {1,2}agent/,
     );
     assert.match(agent.output, /entering follower state: [\s\S]*entering candidate state: [\s\S]*election won: tally=1\n/);
     assert.match(agent.output, /\[INFO\] {2}agent\.server: cluster leadership acquired/);

@@ -48,7 +48,7 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
     const hasOnlyAgentFrames = files.length > 0 && files.every((file) => isAgentFile(file, thisFile));
     const isOfAgent = hasOnlyAgentFrames && (!sharesFilesWithPlugins || failedAssertion.test(Object(error).message));
     if (owner === undefined && isOfAgent && !isExpectedRejection(error)) {
-      process.stderr.write(`${(error as Error).stack}\n`);
+      console.error((error as Error).stack);
       process.exit(1);
     }
 

@@ -51,7 +51,28 @@ type ProxyCall = Call<typeof flags>;
 
 const labelWidth = 22;
 
+/** With -log-json, errors go to the log, so that every line of the output is JSON. */
 async function run(call: ProxyCall): Promise<number> {
+  const { proxy } = call.context;
+  if (!call.flags["log-json"] || proxy === undefined) return runProxy(call);
+  proxy.startLog({ level: parseLogLevel(call.flags["log-level"]) ?? "info", json: true });
+  try {
+    return await runProxy(call);
+  } catch (error) {
+    proxy.logger.child("proxy").log("error", withoutLayout(messageOf(error)));
+    return 1;
+  }
+}
+
+/** Prints a line of the banner. With -log-json, it is logged instead. */
+function announce({ context, flags }: ProxyCall, line: string): void {
+  if (flags["log-json"]) context.proxy?.logger.child("proxy").log("info", withoutLayout(line));
+  else printLine(context, line);
+}
+
+const withoutLayout = (line: string): string => line.replace(/^==> /, "").trim();
+
+async function runProxy(call: ProxyCall): Promise<number> {
   const { context, flags, args } = call;
   const { host, clock } = context;
   if (args.length > 0) throw new CommandError("==> Should have no non-flag arguments.");
@@ -61,14 +82,16 @@ async function run(call: ProxyCall): Promise<number> {
   const logger = context.proxy.logger.child("proxy");
   const parts = { ...context.proxy, clock, logger, link: createAgentLink(await openApi(call), clock, logger) };
 
-  printLine(context, "==> Consul Connect proxy starting...");
+  announce(call, "==> Consul Connect proxy starting...");
   const source = await configure(call, parts.link).catch((error: unknown) => {
     throw new CommandError(`==> Error preparing configuration: ${messageOf(error)}`);
   });
   if (flags.register && (typeof source === "string" || flags.listen === ""))
     throw new CommandError("==> Failed initializing registration: -register may only be specified with -service and -listen");
-  printLine(context, "\n==> Log data will now stream in as it occurs:\n");
-  context.proxy.startLog({ level, json: flags["log-json"] });
+  if (!flags["log-json"]) {
+    printLine(context, "\n==> Log data will now stream in as it occurs:\n");
+    context.proxy.startLog({ level, json: false });
+  }
   if (flags["pprof-addr"] !== "") logger.log("warn", "-pprof-addr has no effect. Use the inspector of the runtime");
 
   const stop = new CancelSource();
@@ -82,14 +105,15 @@ async function run(call: ProxyCall): Promise<number> {
   } finally {
     stop.abort();
     await proxy.close();
-    printLine(context, "==> Consul Connect proxy shutdown");
+    announce(call, "==> Consul Connect proxy shutdown");
   }
   return 0;
 }
 
 /** Prints the banner. Resolves with the plan of the flags, or with the ID of a registration. */
-async function configure({ context, flags }: ProxyCall, link: AgentHttpTransport): Promise<ProxyPlan | string> {
-  const show = (label: string, value: string): void => printLine(context, `${label.padStart(labelWidth)}: ${value}`);
+async function configure(call: ProxyCall, link: AgentHttpTransport): Promise<ProxyPlan | string> {
+  const { context, flags } = call;
+  const show = (label: string, value: string): void => announce(call, `${label.padStart(labelWidth)}: ${value}`);
   const givenId = flags["proxy-id"] || context.host.env["CONNECT_PROXY_ID"];
   const parent = flags["sidecar-for"] || context.host.env["CONNECT_SIDECAR_FOR"] || "";
   if (givenId || parent) {

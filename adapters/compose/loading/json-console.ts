@@ -1,0 +1,22 @@
+/** With `log_json`, turns what plugins and the runtime print by themselves into JSON lines. */
+import { format } from "node:util";
+import type { AgentOutput } from "../agent-output.ts";
+
+/** Node prints its warnings with `console.error`, too. */
+export function redirectConsole(output: AgentOutput): void {
+  console.debug = (...values) => output.stdout("debug", format(...values));
+  console.log = (...values) => output.stdout("info", format(...values));
+  console.info = console.log;
+  console.warn = (...values) => output.stderr("warn", format(...values));
+  console.error = (...values) => output.stderr("error", format(...values));
+}
+
+/** Ends the process at an uncaught error, as the runtime would, but with the stack in one line. */
+export function exitAtUncaughtError(output: AgentOutput): void {
+  const exit = (error: unknown): void => {
+    output.stderr("error", format(error));
+    process.exit(1);
+  };
+  process.on("uncaughtException", exit);
+  process.on("unhandledRejection", exit);
+}
