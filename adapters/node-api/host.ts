@@ -95,10 +95,15 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
   };
 }
 
+/** Go and Node have the same names for other architectures. */
+const goArchitectures: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };
+
 /** The optional members, which depend on the system or load further code. */
 function systemFacilities(clock: Clock): Partial<Host> {
   return {
     report: () => import("./host-report.ts").then(({ hostReport }) => hostReport(clock.wall())),
+    processUsage: () => import("./process-usage.ts").then(({ processUsage }) => processUsage()),
+    processors: () => ({ architecture: goArchitectures[process.arch] ?? process.arch, count: os().availableParallelism() }),
     profiler: () => import("./profiler.ts").then(({ profiler }) => profiler),
     machineUuid: () => import("./host-report.ts").then(({ machineUuid }) => machineUuid()),
     serviceQuery: (name) => import("./service-query.ts").then(({ serviceQuery }) => serviceQuery(name)),

@@ -262,9 +262,12 @@ class MemoryMetrics implements MetricsReader {
   }
 }
 
-/** Clients choose the values of labels, and the names of user events. */
+/** The code fixes the values of these labels, so their series are few. */
+const fixedLabels: ReadonlySet<string> = new Set(["method", "network", "node_state", "path"]);
+
+/** Clients choose the values of other labels, and the names of user events. */
 function isNamedByClients({ name, labels }: CounterOrSampleSeries | GaugeCell): boolean {
-  return Object.keys(labels).length > 0 || name.startsWith("serf.events.");
+  return Object.keys(labels).some((label) => !fixedLabels.has(label)) || name.startsWith("serf.events.");
 }
 
 /** The beginning of the interval that contains this moment. */

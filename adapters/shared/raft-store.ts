@@ -4,6 +4,7 @@
  * After a failed step, nobody knows what the disk holds. So the next write first opens the log
  * again, as a start does: it reads the files, and writes their end once more (see wal-log.ts).
  */
+import { walSegmentBytes } from "../../core/limits/work-limits.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { RaftStore, RaftWrite, StoredLog } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
@@ -15,11 +16,6 @@ import { type RecoveredWal, type WalFileOperation, WalLog } from "./wal-log.ts";
 import { type DurableWalPosition, durableMarkFileName, encodeDurableMark } from "./wal-mark.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
 
-/**
- * Segments are small, so that few entries are left of those that a snapshot already holds: at a
- * start, all segments are read.
- */
-const segmentBytes = 4 * 1024 * 1024;
 const extendBytes = 1024 * 1024;
 /** This long after a change, the store notes how far the log is durable and committed. */
 const markAfter: Millis = 1000;
@@ -211,7 +207,7 @@ export class WalRaftStore implements RaftStore {
     const file = await directory.open(probeName, "create");
     try {
       // The offset also tests a limit on the size of files. The hole before it takes no space.
-      await file.write(this.#options.segmentBytes ?? segmentBytes, new Uint8Array(this.#options.extendBytes ?? extendBytes));
+      await file.write(this.#options.segmentBytes ?? walSegmentBytes, new Uint8Array(this.#options.extendBytes ?? extendBytes));
     } finally {
       await file.close().finally(() => directory.remove(probeName));
     }
@@ -222,7 +218,7 @@ export class WalRaftStore implements RaftStore {
     return new WalLog({
       path: options.directory.path,
       salt: () => options.randomBytes(saltBytes),
-      segmentBytes: options.segmentBytes ?? segmentBytes,
+      segmentBytes: options.segmentBytes ?? walSegmentBytes,
       extendBytes: options.extendBytes ?? extendBytes,
       sectorBytes: options.sectorBytes ?? defaultSectorBytes,
     });

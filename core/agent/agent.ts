@@ -41,7 +41,7 @@ import { CacheBudget } from "../limits/cache-budget.ts";
 import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { addressSources, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
+import { addressSources, type ExtensionPoint, gaugeEmitters, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { pauseAwareClock } from "../ports/clock.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
@@ -406,6 +406,7 @@ export class Agent implements AgentApi {
     const { host, name } = this.#dependencies.runtime;
     const checks = [...this.#localState.checks.values()];
     const { writeFailure } = this.#registrations;
+    const processors = host?.processors?.();
     return {
       agent: {
         check_monitors: String(checks.filter(({ check }) => check.type === "script").length),
@@ -414,11 +415,15 @@ export class Agent implements AgentApi {
         services: String(this.#localState.services.size),
         ...(writeFailure !== undefined && { write_failure: writeFailure }),
       },
-      build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version },
+      build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version, version_metadata: "" },
       ...this.#role.stats(),
       ...discoveryStats(this.discovered()),
       ...this.tls.expiry.stats(),
-      runtime: { os: host?.platform ?? "", version: name },
+      runtime: {
+        ...(processors && { arch: processors.architecture, cpu_count: String(processors.count) }),
+        os: host?.platform ?? "",
+        version: name,
+      },
     };
   }
 
@@ -620,6 +625,8 @@ export class Agent implements AgentApi {
   #emitMetrics(): void {
     this.#role.emitMetrics();
     this.tls.expiry.emitMetrics();
+    this.cache.emitMetrics();
+    for (const emit of this.#plugins.extensions(gaugeEmitters)) emit();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
     this.#plugins.raiseWarnings();

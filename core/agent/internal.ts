@@ -246,7 +246,7 @@ export { filterBudget } from "../limits/step-budget.ts";
 export { type SharedTurns, Turns } from "../limits/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";
 export { jsonBodyLimits } from "../limits/work-limits.ts";
-export { repairApi } from "../plugin/plugin.ts";
+export { gaugeEmitters, repairApi } from "../plugin/plugin.ts";
 export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
   type FileStore,

@@ -1,5 +1,5 @@
 /** Gauges of the agent's version, memory and role, sampled once a second as in Consul 1.8. */
-import type { AgentConfig } from "../config/config.ts";
+import { type AgentConfig, metricPrefixRules } from "../config/config.ts";
 import type { Clock, Host, MetricListener, Metrics, MetricsSettings, Timer } from "../ports/mod.ts";
 import type { Millis } from "../types/ids.ts";
 import { proconsulVersion } from "../version.ts";
@@ -27,7 +27,7 @@ export class AgentMetrics {
     this.#options = options;
     this.#allocated = options.metrics.gauge("runtime.alloc_bytes");
     this.#system = options.metrics.gauge("runtime.sys_bytes");
-    // Later versions of Consul have this gauge, with the first two labels.
+    // Consul's gauge has only the first two labels.
     this.#version = options.metrics.gauge("version", { version: options.version, pre_release: "", proconsul: proconsulVersion });
   }
 
@@ -57,18 +57,15 @@ export function metricsSettings(
   telemetry: AgentConfig["telemetry"],
   { host, sinks }: { readonly host: Pick<Host, "hostname"> | undefined; readonly sinks: readonly MetricListener[] },
 ): MetricsSettings {
-  const { metricsPrefix, disableHostname, filterDefault, prefixFilter, prometheusRetentionTime } = telemetry;
+  const { metricsPrefix, disableHostname, filterDefault, prometheusRetentionTime } = telemetry;
   const tap: MetricListener = (kind, name, labels, value) => {
     for (const sink of sinks) sink(kind, name, labels, value);
   };
-  const rules = (sign: string): readonly string[] =>
-    prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
   return {
     prefix: metricsPrefix,
     hostname: disableHostname ? undefined : host?.hostname(),
     filterDefault,
-    allowed: rules("+"),
-    blocked: rules("-"),
+    ...metricPrefixRules(telemetry),
     prometheusRetention: prometheusRetentionTime,
     ...(sinks.length > 0 && { tap }),
   };

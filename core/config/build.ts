@@ -18,7 +18,7 @@ import { listenAddresses, type NetworkInterfaceSource } from "./addresses/addres
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { type AtlasOptions, atlasJoinEntries } from "./atlas.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
-import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
+import { type AgentConfig, type DnsConfig, syslogFacilities, type TelemetryConfig } from "./config.ts";
 import { buildConnectConfig } from "./connect.ts";
 import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
 import { checkFromFile, localityOf, serviceFromFile } from "./definitions-from-file.ts";
@@ -403,12 +403,6 @@ function sinkAddress(key: string, values: Values, warnings: string[]): Telemetry
   warnings.push(`${key}: no metrics are sent; ${goQuote(given)} is not a host and a port ("localhost:8125")`);
   return undefined;
 }
-
-/** In the order of their numbers in syslog. Those between are not for programs. */
-const syslogFacilities: readonly string[] = [
-  ...["KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP"],
-  ...["", "", "", "", "LOCAL0", "LOCAL1", "LOCAL2", "LOCAL3", "LOCAL4", "LOCAL5", "LOCAL6", "LOCAL7"],
-];
 
 function syslogFacility(values: Values): number {
   const name = values.text("syslog_facility");

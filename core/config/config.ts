@@ -298,7 +298,7 @@ export interface TelemetryConfig {
   /** Whether a metric is kept when no rule of `prefixFilter` matches it. */
   readonly filterDefault: boolean;
   /**
-   * Rules for prefixes of metric names: "+consul.raft" keeps the metrics, "-consul.http" drops
+   * Rules for prefixes of metric names: "+consul.raft" keeps the metrics, "-consul.api" drops
    * them. The longest matching prefix decides.
    */
   readonly prefixFilter: readonly string[];
@@ -336,6 +336,28 @@ interface AutopilotConfig {
   readonly redundancyZoneTag: string;
   readonly disableUpgradeMigration: boolean;
   readonly upgradeVersionTag: string;
+}
+
+/** In the order of their numbers in syslog. Those between are not for programs. */
+export const syslogFacilities: readonly string[] = [
+  ...["KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP"],
+  ...["", "", "", "", "LOCAL0", "LOCAL1", "LOCAL2", "LOCAL3", "LOCAL4", "LOCAL5", "LOCAL6", "LOCAL7"],
+];
+
+/** The rules of `prefix_filter`. As in Consul, `rpc.server.call` is blocked by default. */
+export function metricPrefixRules(telemetry: TelemetryConfig): { readonly allowed: string[]; readonly blocked: string[] } {
+  const prefixes = (sign: string): string[] =>
+    telemetry.prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
+  const allowed = prefixes("+");
+  const blocked = prefixes("-");
+  const serverCall = serverCallMetricName(telemetry);
+  if (!allowed.includes(serverCall) && !blocked.includes(serverCall)) blocked.push(serverCall);
+  return { allowed, blocked };
+}
+
+/** The full name of the metric `rpc.server.call`. */
+export function serverCallMetricName({ metricsPrefix }: TelemetryConfig): string {
+  return metricsPrefix === "" ? "rpc.server.call" : `${metricsPrefix}.rpc.server.call`;
 }
 
 /** The limit that a setting for the connections of one client stands for. 0 stands for none. */

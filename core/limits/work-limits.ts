@@ -170,3 +170,9 @@ export const historyPrefixLengthMax = 1024;
 
 /** The longest output with which a check may change its status while the memory is full. */
 export const memoryFullCheckOutputMax = 128;
+
+/**
+ * The size of a file of the write-ahead log. Segments are small, so that few entries are left of
+ * those that a snapshot already holds: at a start, all segments are read.
+ */
+export const walSegmentBytes = 4 * 1024 * 1024;

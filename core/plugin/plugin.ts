@@ -135,6 +135,9 @@ export const addressSources: ExtensionPoint<AutoJoinSourceFactory> = { name: "ad
 /** Adds a listener that the agent calls with every measurement that passes its filters. */
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
 
+/** Adds a function that the agent calls once a second, to update gauges. It must not throw. */
+export const gaugeEmitters: ExtensionPoint<() => void> = { name: "gauge-emitters" };
+
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };
 

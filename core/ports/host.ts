@@ -1,5 +1,6 @@
 import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
+import type { EpochMillis } from "../types/ids.ts";
 import type { Profiler } from "./profiler.ts";
 
 /**
@@ -22,6 +23,10 @@ export interface Host {
   /** How many file descriptors may be open; undefined when unlimited or unknown. */
   fileDescriptorsMax(): number | undefined;
   memory(): { readonly residentBytes: number; readonly heapUsedBytes: number; readonly heapTotalBytes: number };
+  /** The resources that this process uses. Left out where the runtime does not tell. */
+  processUsage?(): Promise<ProcessUsage>;
+  /** `architecture` is Go's name, such as "amd64". `count` is how many this process may use. */
+  processors?(): { readonly architecture: string; readonly count: number };
 
   /**
    * A UUID that this machine always has, the same as Consul makes. Undefined if the machine has no
@@ -110,6 +115,21 @@ export interface Host {
    * a system call, because some runtimes wait for such calls at `exit`.
    */
   endBy(signal: "SIGINT" | "SIGTERM"): void;
+}
+
+/** A value is undefined if the system does not tell it. A limit that is not set is Infinity. */
+export interface ProcessUsage {
+  /** User and system time of all threads. */
+  readonly cpuSeconds: number | undefined;
+  readonly startedAt: EpochMillis;
+  readonly residentBytes: number | undefined;
+  readonly virtualBytes: number | undefined;
+  readonly virtualBytesMax: number | undefined;
+  readonly descriptors: number | undefined;
+  readonly descriptorsMax: number | undefined;
+  /** These two count the traffic of the whole network namespace. */
+  readonly receivedBytes: number | undefined;
+  readonly sentBytes: number | undefined;
 }
 
 /** One IP address of one of this machine's network interfaces. */

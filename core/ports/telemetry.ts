@@ -129,3 +129,23 @@ const unheard: Counter & Sample & { set(value: number): void } = { add() {}, obs
 
 /** Metrics that record nothing. */
 export const noMetrics: Metrics = { counter: () => unheard, gauge: () => unheard, sample: () => unheard };
+
+/** For a measurement that Consul reports under two names. */
+export function bothSamples(first: Sample, second: Sample): Sample {
+  return {
+    observe(value, now) {
+      first.observe(value, now);
+      second.observe(value, now);
+    },
+  };
+}
+
+/** Like {@link bothSamples}. */
+export function bothCounters(first: Counter, second: Counter): Counter {
+  return {
+    add(amount) {
+      first.add(amount);
+      second.add(amount);
+    },
+  };
+}

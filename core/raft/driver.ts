@@ -504,13 +504,16 @@ export class RaftDriver {
     const written = mustWait && this.#saving !== undefined ? this.#saving.then(append, append) : append();
     const compact = (index: LogIndex): Promise<void> => {
       onProgress();
-      return store.compact(index, onProgress);
+      const compactionBegun = this.#clock.monotonic();
+      return store
+        .compact(index, onProgress)
+        .then(() => this.#metrics.compactLogs.observe(this.#clock.monotonic() - compactionBegun));
     };
     const durable = compactTo === undefined ? written : written.then(() => compact(compactTo));
     this.#writing = durable.then(
       () => {
         this.#writing = undefined;
-        this.#metrics.onWritten(write.entries.length, this.#clock.monotonic() - begun, this.#machine.role);
+        this.#metrics.onWritten(write, this.#clock.monotonic() - begun, this.#machine.role);
         const isProgress = this.#machine.cannotWrite || write.entries.length > 0;
         this.feed({ kind: "written", ticket });
         this.#noteCommitted();

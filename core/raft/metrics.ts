@@ -1,15 +1,14 @@
-/**
- * Raft's metrics, under the names of Consul 1.8 (HashiCorp's raft library). Times are in
- * milliseconds.
- */
+/** Raft's metrics, under Consul's names (HashiCorp's raft library). Times are in milliseconds. */
 
-import type { LogEntry } from "../ports/storage.ts";
-import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
+import type { LogEntry, RaftWrite } from "../ports/storage.ts";
+import { bothCounters, bothSamples, type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
 import { entryCommand, type RaftMessage, type Role } from "./messages.ts";
 
 /** The maximum number of servers that get metrics of their own. */
 const peersMax = 64;
+/** The shortest time over which the saturation of the state machine is measured. */
+const saturationPeriod: Millis = 1000;
 
 interface PeerMetrics {
   readonly rpc: Sample;
@@ -45,14 +44,21 @@ export class RaftMetrics {
   readonly fsmPersist: Sample;
   readonly fsmSnapshot: Sample;
   readonly fsmRestore: Sample;
+  readonly compactLogs: Sample;
   readonly #metrics: Metrics;
   readonly #states: Readonly<Record<Role, Counter | undefined>>;
   readonly #heartbeatTimeout: Counter;
   readonly #leaseTimeout: Counter;
+  readonly #preElectSelf: Sample;
   readonly #electSelf: Sample;
+  readonly #wal: Readonly<Record<"appends" | "entries" | "bytes" | "stableSets", Counter>>;
+  readonly #fsmSaturation: Sample;
   readonly #peers = new Map<NodeId, PeerMetrics>();
   #role: Role | undefined;
-  #candidateSince: Millis = 0;
+  #roleSince: Millis = 0;
+  /** The time that was spent on applying entries since `#applyingSince`. */
+  #applying: Millis = 0;
+  #applyingSince: Millis | undefined;
 
   constructor(metrics: Metrics = noMetrics) {
     this.#metrics = metrics;
@@ -76,14 +82,22 @@ export class RaftMetrics {
     this.fsmRestore = metrics.sample("raft.fsm.restore");
     this.#states = {
       follower: metrics.counter("raft.state.follower"),
-      // Consul's Raft has no pre-vote and no metric for it.
       preCandidate: undefined,
       candidate: metrics.counter("raft.state.candidate"),
       leader: metrics.counter("raft.state.leader"),
     };
     this.#heartbeatTimeout = metrics.counter("raft.transition.heartbeat_timeout");
     this.#leaseTimeout = metrics.counter("raft.transition.leader_lease_timeout");
+    this.#preElectSelf = metrics.sample("raft.candidate.preElectSelf");
     this.#electSelf = metrics.sample("raft.candidate.electSelf");
+    this.compactLogs = metrics.sample("raft.compactLogs");
+    this.#wal = {
+      appends: metrics.counter("raft.wal.log_appends"),
+      entries: metrics.counter("raft.wal.log_entries_written"),
+      bytes: metrics.counter("raft.wal.log_entry_bytes_written"),
+      stableSets: metrics.counter("raft.wal.stable_sets"),
+    };
+    this.#fsmSaturation = metrics.sample("raft.thread.fsm.saturation");
   }
 
   /** Called when the role, the term or the leader has changed. */
@@ -94,11 +108,10 @@ export class RaftMetrics {
     this.#states[role]?.add(1);
     const wasCandidate = before === "candidate" || before === "preCandidate";
     const isCandidate = role === "candidate" || role === "preCandidate";
-    if (isCandidate && !wasCandidate) {
-      this.#candidateSince = now;
-      this.#heartbeatTimeout.add(1);
-    }
-    if (wasCandidate && !isCandidate) this.#electSelf.observe(now - this.#candidateSince);
+    if (isCandidate && !wasCandidate) this.#heartbeatTimeout.add(1);
+    if (before === "preCandidate") this.#preElectSelf.observe(now - this.#roleSince);
+    if (before === "candidate") this.#electSelf.observe(now - this.#roleSince);
+    this.#roleSince = now;
     if (before === "leader" && role === "follower" && leader === undefined) this.#leaseTimeout.add(1);
   }
 
@@ -146,15 +159,21 @@ export class RaftMetrics {
     }
   }
 
-  /** Called when log entries have become durable. */
-  onWritten(entries: number, took: Millis, role: Role): void {
-    if (entries === 0) return;
+  /** Called when a write has become durable. */
+  onWritten({ entries, hardState }: RaftWrite, took: Millis, role: Role): void {
+    if (hardState !== undefined) this.#wal.stableSets.add(1);
+    if (entries.length === 0) return;
+    let bytes = 0;
+    for (const { data } of entries) bytes += data.length;
+    this.#wal.appends.add(1);
+    this.#wal.entries.add(entries.length);
+    this.#wal.bytes.add(bytes);
     if (role !== "leader") {
       this.storeLogs.observe(took);
       return;
     }
     this.dispatchLog.observe(took);
-    this.dispatchNumLogs.set(entries);
+    this.dispatchNumLogs.set(entries.length);
   }
 
   onApplied(entries: readonly LogEntry[], begun: Millis, now: Millis, role: Role): void {
@@ -162,6 +181,17 @@ export class RaftMetrics {
     for (const entry of entries) if (entry.type === entryCommand) this.fsmApply.observe(took / entries.length, now);
     if (role === "leader") this.commitNumLogs.set(entries.length);
     else this.processLogs.observe(took);
+    this.#measureSaturation(begun, now);
+  }
+
+  #measureSaturation(begun: Millis, now: Millis): void {
+    this.#applyingSince ??= begun;
+    this.#applying += now - begun;
+    const elapsed = now - this.#applyingSince;
+    if (elapsed < saturationPeriod) return;
+    this.#fsmSaturation.observe(this.#applying / elapsed, now);
+    this.#applying = 0;
+    this.#applyingSince = now;
   }
 
   onSnapshotTaken(started: Millis, captured: Millis, saved: Millis): void {
@@ -174,10 +204,22 @@ export class RaftMetrics {
   #peer(id: NodeId): PeerMetrics | undefined {
     const known = this.#peers.get(id);
     if (known !== undefined || this.#peers.size >= peersMax) return known;
+    const metrics = this.#metrics;
+    const labels = { peer_id: id };
+    // Consul reports each of them with a label, and with the ID in its name.
     const peer = {
-      rpc: this.#metrics.sample(`raft.replication.appendEntries.rpc.${id}`),
-      logs: this.#metrics.counter(`raft.replication.appendEntries.logs.${id}`),
-      heartbeat: this.#metrics.sample(`raft.replication.heartbeat.${id}`),
+      rpc: bothSamples(
+        metrics.sample("raft.replication.appendEntries.rpc", labels),
+        metrics.sample(`raft.replication.appendEntries.rpc.${id}`),
+      ),
+      logs: bothCounters(
+        metrics.counter("raft.replication.appendEntries.logs", labels),
+        metrics.counter(`raft.replication.appendEntries.logs.${id}`),
+      ),
+      heartbeat: bothSamples(
+        metrics.sample("raft.replication.heartbeat", labels),
+        metrics.sample(`raft.replication.heartbeat.${id}`),
+      ),
       appendSentAt: undefined,
       heartbeatSentAt: undefined,
     };

@@ -1,7 +1,4 @@
-/**
- * A pool's metrics, under the names of Consul 1.8 (Serf). Both pools of a server count into the
- * same series, as in Consul.
- */
+/** A pool's metrics, under Consul's names (Serf). The label `network` tells the pools apart. */
 import { type Counter, type Metrics, noMetrics, type Sample } from "../ports/telemetry.ts";
 import type { MemberEventKind } from "./members.ts";
 
@@ -26,30 +23,31 @@ export class SerfMetrics {
   readonly #queries: Counter;
   readonly #queues: { readonly event: Sample; readonly intent: Sample; readonly query: Sample };
 
-  constructor(metrics: Metrics = noMetrics) {
-    this.snapshotAppend = metrics.sample("serf.snapshot.appendLine");
-    this.snapshotCompact = metrics.sample("serf.snapshot.compact");
+  constructor(metrics: Metrics = noMetrics, network: "lan" | "wan" = "lan") {
+    const labels = { network };
+    this.snapshotAppend = metrics.sample("serf.snapshot.appendLine", labels);
+    this.snapshotCompact = metrics.sample("serf.snapshot.compact", labels);
     this.#measures = {
-      adjustment: metrics.sample("serf.coordinate.adjustment-ms"),
-      received: metrics.sample("serf.msgs.received"),
-      sent: metrics.sample("serf.msgs.sent"),
+      adjustment: metrics.sample("serf.coordinate.adjustment-ms", labels),
+      received: metrics.sample("serf.msgs.received", labels),
+      sent: metrics.sample("serf.msgs.sent", labels),
     };
-    this.#rejected = metrics.counter("serf.coordinate.rejected");
-    this.#flaps = metrics.counter("serf.member.flap");
+    this.#rejected = metrics.counter("serf.coordinate.rejected", labels);
+    this.#flaps = metrics.counter("serf.member.flap", labels);
     this.#members = {
-      join: metrics.counter("serf.member.join"),
-      leave: metrics.counter("serf.member.left"),
-      failed: metrics.counter("serf.member.failed"),
-      update: metrics.counter("serf.member.update"),
-      reap: metrics.counter("serf.member.reap"),
+      join: metrics.counter("serf.member.join", labels),
+      leave: metrics.counter("serf.member.left", labels),
+      failed: metrics.counter("serf.member.failed", labels),
+      update: metrics.counter("serf.member.update", labels),
+      reap: metrics.counter("serf.member.reap", labels),
     };
-    this.#events = metrics.counter("serf.events");
-    this.#eventCounter = (name) => metrics.counter(`serf.events.${name}`);
-    this.#queries = metrics.counter("serf.queries");
+    this.#events = metrics.counter("serf.events", labels);
+    this.#eventCounter = (name) => metrics.counter(`serf.events.${name}`, labels);
+    this.#queries = metrics.counter("serf.queries", labels);
     this.#queues = {
-      event: metrics.sample("serf.queue.Event"),
-      intent: metrics.sample("serf.queue.Intent"),
-      query: metrics.sample("serf.queue.Query"),
+      event: metrics.sample("serf.queue.Event", labels),
+      intent: metrics.sample("serf.queue.Intent", labels),
+      query: metrics.sample("serf.queue.Query", labels),
     };
   }
 

@@ -214,8 +214,8 @@ class GossipPool implements Pool {
     this.#keyring = options.keyring ?? new Keyring();
     this.#serfLogger = options.logger.child(`serf.${options.kind}`);
     this.#swimLogger = options.logger.child(`memberlist.${options.kind}`);
-    this.#swimMetrics = new SwimMetrics(options.metrics);
-    this.#serfMetrics = new SerfMetrics(options.metrics);
+    this.#swimMetrics = new SwimMetrics(options.metrics, options.kind);
+    this.#serfMetrics = new SerfMetrics(options.metrics, options.kind);
     const { onCall } = options;
     this.#calls = new MemberCalls({
       ...options,
@@ -462,7 +462,10 @@ class GossipPool implements Pool {
   emitMetrics(): void {
     if (this.#machine === undefined) return;
     this.#serfMetrics.onQueues(this.#machine.queueLengths);
-    this.#swimMetrics.onHealthScore(this.#machine.swim.healthScore);
+    const { swim } = this.#machine;
+    this.#swimMetrics.onHealthScore(swim.healthScore);
+    this.#swimMetrics.queuedBroadcasts.observe(swim.queueLength);
+    this.#swimMetrics.onMembers(swim);
   }
 
   stats(): Readonly<Record<string, string>> {

@@ -419,6 +419,7 @@ export class GossipDriver {
   async #write(stream: ByteStream, message: StreamMessage): Promise<void> {
     const encoded = await inTurns(this.#ports.clock, encodeStream(message, this.#streamOptions));
     this.#metrics.tcpSent.add(encoded.length);
+    if (message.kind === "pushPull") this.#metrics.localSize.set(encoded.length);
     if (!stream.write(encoded)) await stream.drained();
   }
 

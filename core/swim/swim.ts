@@ -184,6 +184,11 @@ export class SwimMachine implements GossipMachine {
     return this.#table.size;
   }
 
+  /** Number of messages about members that wait to be gossiped. */
+  get queueLength(): number {
+    return this.#queue.length;
+  }
+
   member(name: string): MemberState | undefined {
     return this.#table.get(name);
   }

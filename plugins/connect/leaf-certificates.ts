@@ -72,6 +72,11 @@ export class LeafCertificates {
     this.#ca = ca;
   }
 
+  /** The number of certificates that this agent holds. */
+  get size(): number {
+    return this.#holders.size;
+  }
+
   /**
    * Returns the same certificate for a service and token until its renewal is due. Each call needs
    * write on the service, for as long as it waits. Rejects like `CaApi.sign`, unless an earlier

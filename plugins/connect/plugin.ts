@@ -18,6 +18,7 @@ import {
   caRoots,
   checkBootstrapEntries,
   discoveryChain,
+  gaugeEmitters,
   intentionApplyHandler,
   leaderRoutines,
   meshHandlers,
@@ -31,6 +32,7 @@ import type { AgentApi, ExtensionPoint, InternalContext, InternalPlugin } from "
 import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/internal.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { Ca } from "./ca/ca.ts";
+import { createCaExpiryEmitter } from "./ca/expiry.ts";
 import { CaLeaderRoutine } from "./ca/leader.ts";
 import { CaProvider } from "./ca/provider.ts";
 import { type CaApi, caMethods, remoteCa } from "./ca/rpc.ts";
@@ -59,6 +61,8 @@ export const connectPlugin: InternalPlugin = {
     const ca = withPermissions(agent, server === undefined ? remoteCa(rpc) : setUpServer(context, server));
     const api = { ca, leafCertificates: new LeafCertificates(agent, runtime, ca) };
     extend(connectApi, api);
+    const leafCount = runtime.metrics.gauge("leaf-certs.entries_count");
+    extend(gaugeEmitters, () => leafCount.set(api.leafCertificates.size));
     for (const route of connectRoutes(apiContext(context), api)) extend(httpRoutes, route);
     return client !== undefined && agent.config.autoEncrypt.tls ? setUpAutoEncrypt(context, client) : undefined;
   },
@@ -83,6 +87,7 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: InternalContext<un
   const provider = new CaProvider(signing);
   const ca = new Ca({ ...signing, provider, datacenters, acl: rpc.acl });
   extend(queryPrerequisites, provider);
+  extend(gaugeEmitters, createCaExpiryEmitter(runtime, server));
 
   const leading = { clock, crypto, config, currentConfig, tokens, logger, catalog, store, datacenters, provider, raft };
   for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryLeaderRoutine(leading)])

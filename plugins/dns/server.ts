@@ -5,12 +5,13 @@ import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
-import type { Clock, Logger, Metrics, Sample } from "../../core/ports/mod.ts";
+import type { Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { cloneQuery, type DnsQuery, decodeQuery, questionText, replyFlags } from "./message.ts";
+import { QueryMetrics } from "./metrics.ts";
 import { parseLookupTarget } from "./names.ts";
 import type { PluginZone } from "./plugin-zones.ts";
 import { withSubnetScope } from "./prepared.ts";
@@ -54,8 +55,7 @@ export interface DnsServerOptions {
 
 export class DnsServer {
   readonly #options: DnsServerOptions;
-  readonly #domainQuery: Sample;
-  readonly #ptrQuery: Sample;
+  readonly #queryMetrics: QueryMetrics;
   readonly #refusals: RefusalLog;
   #settings: Settings;
   readonly #waiting = new FairSemaphore(waitingMax);
@@ -65,9 +65,7 @@ export class DnsServer {
   constructor(options: DnsServerOptions) {
     this.#options = options;
     this.#refusals = new RefusalLog(options.clock, options.logger);
-    const labels = { node: options.agent.config.nodeName };
-    this.#domainQuery = options.metrics.sample("dns.domain_query", labels);
-    this.#ptrQuery = options.metrics.sample("dns.ptr_query", labels);
+    this.#queryMetrics = new QueryMetrics(options.metrics, options.agent.config.nodeName);
     this.#settings = this.#read();
   }
 
@@ -130,8 +128,7 @@ export class DnsServer {
       return undefined;
     }
     return then(outcome, (found) => {
-      const now = this.#options.clock.monotonic();
-      (target.kind === "reverse" ? this.#ptrQuery : this.#domainQuery).observe(now - began, now);
+      this.#queryMetrics.onResponse(kept.type, target.kind === "reverse", began, this.#options.clock.monotonic());
       if (target.kind === "reverse" && target.isParent) return this.#reverseParent(kept, client, settings);
       if (found === undefined) return this.#delegate(kept, client, settings);
       const echoed = target.kind === "query" && found.rcode === rcodes.success ? withSubnetScope(kept) : kept;

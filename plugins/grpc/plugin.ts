@@ -10,8 +10,9 @@
  *
  * All of that is loaded with the first connection, so other agents pay nothing for it.
  */
-import { firstByte, leadershipTransfers, serverProtocols } from "../../core/agent/internal.ts";
+import { firstByte, gaugeEmitters, leadershipTransfers, serverProtocols } from "../../core/agent/internal.ts";
 import type { ByteStream, InternalPlugin } from "../../core/plugin/mod.ts";
+import { GrpcMetrics } from "./metrics.ts";
 
 export const grpcPlugin: InternalPlugin = {
   kind: "internal",
@@ -25,14 +26,17 @@ export const grpcPlugin: InternalPlugin = {
         (await import("./transfer-leader.ts")).requestLeaderTransfer({ http2, clock, connect: client.connect }, id, where),
       );
     if (server === undefined) return;
+    const metrics = new GrpcMetrics(runtime.metrics);
+    extend(gaugeEmitters, () => metrics.emitGauges());
     let loading: Promise<(connection: ByteStream) => Promise<void>> | undefined;
     extend(serverProtocols, {
       firstByte: firstByte.grpc,
       async serve(connection) {
         loading ??= import("./server.ts").then(({ grpcConnectionHandler }) =>
-          grpcConnectionHandler({ ...context, server, http2 }),
+          grpcConnectionHandler({ ...context, server, http2, metrics }),
         );
-        return (await loading)(connection);
+        const serve = await loading;
+        return metrics.connections.track(serve(connection));
       },
     });
   },

@@ -12,6 +12,7 @@ import {
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
+import type { GrpcMetrics } from "./metrics.ts";
 import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
@@ -36,11 +37,15 @@ const codes: Partial<Record<ErrorCode, number>> = {
 };
 const responseHeaders = [":status", "200", "content-type", contentType];
 
-type Context = InternalContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
+type Context = InternalContext<undefined> & {
+  readonly server: ServerContext;
+  readonly http2: Http2;
+  readonly metrics: GrpcMetrics;
+};
 
 /** Returns the function that serves a connection. It rejects if the client breaks a rule. */
 export function grpcConnectionHandler(context: Context): (connection: ByteStream) => Promise<void> {
-  const { agent, rpc, server, http2, runtime } = context;
+  const { agent, rpc, server, http2, metrics, runtime } = context;
   const { clock, random } = runtime;
   const methods = new Map<string, GrpcMethodHandler>([
     [subscribePath, subscribeMethod({ clock, server, acl: rpc.acl, datacenter: agent.config.datacenter })],
@@ -61,7 +66,10 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     // All methods are reads, except this one for operators, which Consul does not limit either.
     if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client);
     const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
-    return method({ request, header, cancel: stream.cancel, send });
+    const status = method({ request, header, cancel: stream.cancel, send });
+    if (header(":path") === subscribePath) return metrics.streams.track(status);
+    metrics.requests.add(1);
+    return status;
   }
 
   async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {

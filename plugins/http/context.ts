@@ -40,7 +40,7 @@ export interface ApiContext {
   readonly refusals: RefusalLog;
   readonly metrics: Metrics;
   /** Absent if the runtime cannot measure the machine. */
-  readonly host?: Pick<Host, "report" | "profiler" | "memory">;
+  readonly host?: Pick<Host, "report" | "profiler" | "memory" | "processUsage">;
   /** Absent if the runtime does not give access to its log. */
   readonly logFollow?: LogMonitor;
   /**

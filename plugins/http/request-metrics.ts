@@ -1,7 +1,6 @@
 /**
- * Measures how long requests take, by route, and counts calls of the catalog. The names are those
- * of Consul 1.8: `consul.http.<METHOD>.<route>` and `consul.client.api.<call>`. In the name of a
- * prefix, "_" stands for the rest of the path.
+ * Measures how long requests take, by method and route, and counts calls of the catalog. The names
+ * are Consul's: `consul.api.http` and `consul.client.api.<call>`.
  */
 import type { Counter, Metrics, Sample } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -28,13 +27,14 @@ const uncounted = "catalog_nodes";
 
 export class RouteMetrics {
   readonly #metrics: Metrics;
-  readonly #route: string;
+  readonly #pathLabel: string;
   readonly #samples = new Map<string, Sample>();
   readonly #call: { readonly all: Counter; readonly success: Counter; readonly error: Counter | undefined } | undefined;
 
   constructor(metrics: Metrics, path: string, node: string) {
     this.#metrics = metrics;
-    this.#route = routeMetricName(path);
+    // Consul's label for the route "/v1/kv/" is "v1_kv_".
+    this.#pathLabel = path.slice(1).replaceAll("/", "_");
     const call = calls.get(path);
     const outcome = outcomes.get(call ?? "") ?? call;
     this.#call =
@@ -52,7 +52,7 @@ export class RouteMetrics {
     let sample = this.#samples.get(method);
     if (sample === undefined) {
       if (!(methods as readonly string[]).includes(method)) return;
-      sample = this.#metrics.sample(`http.${method}.${this.#route}`);
+      sample = this.#metrics.sample("api.http", { method, path: this.#pathLabel });
       this.#samples.set(method, sample);
     }
     sample.observe(now - begun, now);
@@ -61,13 +61,4 @@ export class RouteMetrics {
     if (status < 400) this.#call.success.add(1);
     else if (status >= 500) this.#call.error?.add(1);
   }
-}
-
-/** Returns "v1.kv._" for "/v1/kv/". */
-export function routeMetricName(path: string): string {
-  return path
-    .slice(1)
-    .split("/")
-    .map((part) => (part === "" ? "_" : part))
-    .join(".");
 }

@@ -1,5 +1,6 @@
 // docs/reference/metrics.md. The metrics are found in the sources, as calls of the port `Metrics`.
 
+import { readFileSync } from "node:fs";
 import { sources } from "../gates/sources.mjs";
 import { readDescriptions } from "./descriptions.mjs";
 import { code, contents, fill, link, page } from "./markdown.mjs";
@@ -14,6 +15,8 @@ const introduction = [
     agent can also send them to [statsd, statsite and DogStatsD](configuration.md#telemetry).`),
   fill(`A counter adds up events, and a gauge holds its latest value. A sample records single measurements, and Prometheus
     gets it as a summary. Times are in milliseconds. A metric appears when it gets its first value.`),
+  fill(`Names, types, units and labels are those of Consul 1.21, so its dashboards and alerts keep working.
+    ${link("A few of its metrics", "Absent metrics")} have no meaning here.`),
   fill(`Every name begins with ${key("telemetry.metrics_prefix")}, which this page leaves out: \`raft.apply\` is
     \`consul.raft.apply\`, and \`consul_raft_apply\` in Prometheus. Set ${key("telemetry.disable_hostname")}, or the names of
     gauges also have the host name once Prometheus or another receiver is configured.`),
@@ -29,13 +32,15 @@ export function metricsPage() {
     const labelled = labels.length === 0 ? "" : `; label${labels.length > 1 ? "s" : ""} ${labels.map(code).join(", ")}`;
     return `*${typeNames[type]}${labelled}; in Prometheus ${code(`consul_${name.replace(/[.-]/g, "_")}`)}.*`;
   };
+  const appendix = readFileSync("scripts/docs/descriptions/metrics-appendix.md", "utf8").trim();
   return page("the code and scripts/docs/descriptions", [
     introduction,
-    contents(sections.map(({ title }) => title)),
+    contents([...sections.map(({ title }) => title), ...[...appendix.matchAll(/^## (.*)/gm)].map(([, title]) => title)]),
     sections.map(({ title, entries }) => [
       `## ${title}`,
       entries.map(([name, text]) => [`### ${code(name)}`, fill(text), fill(facts(metrics.get(name)))]),
     ]),
+    appendix,
   ]);
 }
 
@@ -89,5 +94,12 @@ function labelNames(labels, nodes) {
     throw new Error(
       `${labels.getSourceFile().fileName}: cannot tell the labels in "${labels.getText()}"; write them as a literal`,
     );
-  return literal.properties.map(({ name }) => name.text);
+  // A spread holds the labels that only some series have.
+  return literal.properties.flatMap((property) =>
+    ts.isSpreadAssignment(property)
+      ? descendants(property)
+          .filter(ts.isPropertyAssignment)
+          .map(({ name }) => name.text)
+      : [property.name.text],
+  );
 }

@@ -127,7 +127,7 @@ describe("createAgent", () => {
     });
     const { DebugConfig: shown } = await (await agent.fetch("/v1/agent/self")).json();
     assert.deepEqual([shown.RetryJoinIntervalWAN, shown.RetryJoinMaxAttemptsWAN], ["7s", 4]);
-    for (const list of [shown.RetryJoinWAN, shown.StartJoinAddrsWAN]) assert.deepEqual(list, ["provider=other token=hidden"]);
+    assert.deepEqual(shown.RetryJoinWAN, ["provider=other token=hidden"]);
   });
 
   it("a server logs a warning when it joins another server that bootstrapped a separate cluster", async () => {

@@ -36,8 +36,9 @@ const differences: readonly (readonly [RegExp, string])[] = [
     /^consul\.runtime\.(free_count|heap_objects|malloc_count|num_goroutines|total_gc_|gc_pause_ns)/,
     "of Go's memory and scheduler",
   ],
-  [/^consul\.consul\.(cache|fsm)\./, "Connect and the agent's cache are not built"],
-  [/^consul\.fsm\.(ca|federation_state)/, "Connect is not built"],
+  [/^consul\.http\./, "Consul 1.21 has api.http instead"],
+  [/^consul\.(consul\.)?cache\.(?!connect-ca-root)[\w-]+\./, "only the roots have metrics by type of cache entry"],
+  [/^consul\.fsm\.(ca\.leaf|federation_state)/, "there are no such log entries"],
   [/^consul\.raft\.fsm\.enqueue$/, "there is no queue between the log and the state machine"],
 ];
 
@@ -57,7 +58,13 @@ const expected: Readonly<Record<Role, readonly string[]>> = { server: expectedOf
 
 const serverId = /[0-9a-f]{8}-[0-9a-f-]{27}/;
 const line = (kind: string, name: string, labels: readonly string[]): string =>
-  `${kind} ${name.replace(serverId, "ID")} ${[...labels].sort().join(",")}`.trimEnd();
+  `${kind} ${name.replace(serverId, "ID")} ${labelsIn18(labels)}`.trimEnd();
+/** Gossip's metrics got the label "network" after Consul 1.8. */
+const labelsIn18 = (labels: readonly string[]): string =>
+  labels
+    .filter((label) => label !== "network")
+    .sort()
+    .join(",");
 
 const network = `${(await ownPortRange()).network}.13`;
 
@@ -199,7 +206,7 @@ function readTotals(text: string): readonly string[] {
       label === "quantile" ? [] : [label],
     );
     const plainName = name.replace(/[0-9a-f]{8}_[0-9a-f_]{27}/, "ID").replace(/\W/g, "_");
-    shown.push(`${kinds.get(name)} ${plainName} ${names.sort().join(",")}`.trimEnd());
+    shown.push(`${kinds.get(name)} ${plainName} ${labelsIn18(names)}`.trimEnd());
   }
   return shown;
 }
@@ -210,7 +217,14 @@ async function registeredNames(): Promise<ReadonlySet<string>> {
   const agent = await createEmbeddedAgent(await embeddedPreset((options) => ({ ...createRuntime(options), metrics })));
   await agent.stop();
   await failedCall(metrics);
-  return new Set([...metrics.told.keys()].map((shown) => shown.replace(" ", " consul.").trimEnd()));
+  return new Set(
+    [...metrics.told.keys()].map((shown) =>
+      shown
+        .replace(" ", " consul.")
+        .replace(/ network$/, "")
+        .trimEnd(),
+    ),
+  );
 }
 
 /** When a client cannot reach a server, the name of the metric contains the server's name. */

@@ -90,10 +90,12 @@ describe("the output with -log-json", () => {
     const plugin = fileWith("talks.mjs", `export default { name: "talks", setup() { ${setup} } };`);
     const args = ["-dev", "-log-json", `-plugin=${plugin}`, "-hcl=peering { enabled = true }"];
     const agent = await RunningAgent.start({ args });
-    await waitFor(
-      async () => agent.signal("SIGUSR1"),
-      () => agent.output.includes("][G] "),
-    );
+    // At this signal, Deno itself announces its debugger in plain text.
+    if (process.env["CONSUL_RUNTIME"] !== "deno")
+      await waitFor(
+        async () => agent.signal("SIGUSR1"),
+        () => agent.output.includes("][G] "),
+      );
     agent.signal("SIGINT");
     await agent.ended();
     const messages = jsonMessages(agent.output);

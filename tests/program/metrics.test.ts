@@ -41,21 +41,19 @@ const expected: readonly string[] = [
   "Counters consul.health.service.query-tags service,tag",
   "Counters consul.raft.apply",
   "Counters consul.rpc.query",
-  "Counters consul.serf.events",
-  "Counters consul.serf.events.consul:event:deploy",
+  "Counters consul.serf.events network",
+  "Counters consul.serf.events.consul:event:deploy network",
   "Samples consul.fsm.kvs op",
   "Samples consul.fsm.session op",
   "Samples consul.fsm.txn",
-  "Samples consul.http.GET.v1.catalog.service._",
-  "Samples consul.http.GET.v1.kv._",
-  "Samples consul.http.PUT.v1.kv._",
+  "Samples consul.api.http method,path",
   "Samples consul.kvs.apply",
-  "Samples consul.memberlist.gossip",
+  "Samples consul.memberlist.gossip network",
   "Samples consul.raft.commitTime",
   "Samples consul.raft.fsm.apply",
   "Samples consul.raft.leader.dispatchLog",
   "Samples consul.rpc.consistentRead",
-  "Samples consul.serf.queue.Event",
+  "Samples consul.serf.queue.Event network",
   "Samples consul.session.apply",
   "Samples consul.txn.apply",
   "Samples consul.txn.read",
@@ -91,7 +89,7 @@ describe("/v1/agent/metrics of a running agent", () => {
       args: [
         "-dev",
         "-node=n2",
-        `-hcl=telemetry { prometheus_retention_time = "60s" metrics_prefix = "mine" prefix_filter = ["-mine.http", "+mine.http.PUT"] }`,
+        `-hcl=telemetry { prometheus_retention_time = "60s" metrics_prefix = "mine" prefix_filter = ["-mine.txn", "+mine.txn.read"] }`,
       ],
     });
   });
@@ -134,7 +132,20 @@ describe("/v1/agent/metrics of a running agent", () => {
     assert.match(body, /^mine_kvs_apply_count 1$/m);
     assert.match(body, /^mine_catalog_service_query\{service="nobody"\} 1$/m);
     assert.match(body, /^# TYPE mine_[\w]+_raft_applied_index gauge$/m);
-    assert.match(body, /^mine_http_PUT_v1_kv___count 1$/m);
-    assert.doesNotMatch(body, /http_GET/);
+    assert.match(body, /^mine_api_http_count\{method="PUT",path="v1_kv_"\} 1$/m);
+    assert.match(body, /^mine_txn_read_count 1$/m);
+    assert.doesNotMatch(body, /txn_apply|rpc_server_call/);
+  });
+
+  it("the metrics process_* describe the agent's own process", async () => {
+    const { body } = await collected.request("GET", "/v1/agent/metrics?format=prometheus");
+    const value = (name: string): number => Number(new RegExp(`^process_${name} (.*)$`, "m").exec(body)?.[1]);
+    assert.ok(value("cpu_seconds_total") > 0);
+    assert.ok(value("resident_memory_bytes") > 2 ** 20);
+    assert.ok(value("start_time_seconds") > performance.timeOrigin / 1000 && value("start_time_seconds") < Date.now() / 1000);
+    if (process.platform !== "linux") return;
+    assert.ok(value("open_fds") > 3 && value("open_fds") < value("max_fds"));
+    assert.ok(value("virtual_memory_bytes") > value("resident_memory_bytes"));
+    assert.ok(value("network_receive_bytes_total") > 0 && value("network_transmit_bytes_total") > 0);
   });
 });

@@ -13,9 +13,7 @@ const changedFields: Readonly<Record<string, string>> = {
   read_replica: '"false"',
   ft_si: '"1"',
   "Mode|Peer|SamenessGroup|PeerName|ServiceSocketPath|Interval|Timeout": '""',
-  GRPCTLSPort: "-1",
-  RequestLimitsMode: "0",
-  "RequestLimitsReadRate|RequestLimitsWriteRate": String.raw`1\.7976931348623157e\+308`,
+  version_metadata: '"[^"]*"',
   "ExposedPort|Port|LocalBindPort|Backend|api-gateway": "0",
   "NotModified|ResultsFilteredByACLs": "false",
   "TransparentProxy|ConnectNative|ConnectedWithProxy": "(?:true|false)",
@@ -38,7 +36,7 @@ const member = `(?:${members.join("|")})`;
 const changedMembers = new RegExp(`${member},${space}|,${space}${member}(?=${space}\\})`, "g");
 const changedHeaders = /\nX-Consul-Query-Backend: \S+| X-Consul-Query-Backend=\S+|(?<=\nX-Consul-Contenthash: )\w+/gi;
 /** In the tables of commands. */
-const changedCells = /,ft_si=1|ap=default,|Partition {2}(?=Segment)|default {4}(?=<all>|<default>)/g;
+const changedCells = /\tversion_metadata\n|,ft_si=1|ap=default,|Partition {2}(?=Segment)|default {4}(?=<all>|<default>)/g;
 
 /** The built-in records, the texts about intentions, and the Go types that errors name. */
 const changedTexts: readonly (readonly [RegExp, string])[] = [
@@ -61,4 +59,57 @@ export function withoutChangesSince18(response: string): string {
     .replace(changedHeaders, "")
     .replace(changedCells, "")
     .replaceAll(consulVersion, "1.8.7");
+}
+
+/** The fields of `DebugConfig` that have moved: the name in 1.8, and the path in 1.21. */
+const movedSettings: Readonly<Record<string, string>> = {
+  ACLAgentMasterToken: "ACLTokens.ACLAgentRecoveryToken",
+  ACLAgentToken: "ACLTokens.ACLAgentToken",
+  ACLDatacenter: "PrimaryDatacenter",
+  ACLDefaultPolicy: "ACLResolverSettings.ACLDefaultPolicy",
+  ACLDownPolicy: "ACLResolverSettings.ACLDownPolicy",
+  ACLEnableTokenPersistence: "ACLTokens.EnablePersistence",
+  ACLMasterToken: "ACLInitialManagementToken",
+  ACLPolicyTTL: "ACLResolverSettings.ACLPolicyTTL",
+  ACLReplicationToken: "ACLTokens.ACLReplicationToken",
+  ACLRoleTTL: "ACLResolverSettings.ACLRoleTTL",
+  ACLToken: "ACLTokens.ACLDefaultToken",
+  ACLTokenTTL: "ACLResolverSettings.ACLTokenTTL",
+  CAFile: "TLS.InternalRPC.CAFile",
+  CAPath: "TLS.InternalRPC.CAPath",
+  CertFile: "TLS.InternalRPC.CertFile",
+  EnableUI: "UIConfig.Enabled",
+  EncryptVerifyIncoming: "StaticRuntimeConfig.EncryptVerifyIncoming",
+  EncryptVerifyOutgoing: "StaticRuntimeConfig.EncryptVerifyOutgoing",
+  KeyFile: "TLS.InternalRPC.KeyFile",
+  NonVotingServer: "ReadReplica",
+  TLSCipherSuites: "TLS.InternalRPC.CipherSuites",
+  UIContentPath: "UIConfig.ContentPath",
+  UIDir: "UIConfig.Dir",
+  VerifyIncomingHTTPS: "TLS.HTTPS.VerifyIncoming",
+  VerifyIncomingRPC: "TLS.InternalRPC.VerifyIncoming",
+  VerifyOutgoing: "TLS.InternalRPC.VerifyOutgoing",
+  VerifyServerHostname: "TLS.InternalRPC.VerifyServerHostname",
+};
+
+/** The fields of `DebugConfig` that only one version has, or whose values differ in form. */
+const changedSettings: ReadonlySet<string> = new Set(
+  `ACLDisabledTTL ACLInitialManagementToken ACLResolverSettings ACLTokens AdvertiseReconnectTimeout AutoReloadConfig
+   AutoReloadConfigCoalesceInterval BuildDate Cloud DefaultIntentionPolicy DNSRecursorStrategy EnableXDSLoadBalancing Experiments
+   GRPCKeepaliveInterval GRPCKeepaliveTimeout GRPCTLSAddrs GRPCTLSPort HTTPMaxHeaderBytes LocalProxyConfigResyncInterval Locality
+   PeeringEnabled PeeringTestAllowPeerRegistrations RaftLogStoreConfig RaftPreVoteDisabled ReadReplica Reporting RequestLimitsMode
+   RequestLimitsReadRate RequestLimitsWriteRate RPCClientTimeout RPCConfig RPCRateLimit ServerRejoinAgeMax StartJoinAddrsLAN
+   StartJoinAddrsWAN StaticRuntimeConfig TLS TLSMinVersion TLSPreferServerCipherSuites UIConfig UseStreamingBackend VerifyIncoming
+   VersionMetadata XDSUpdateRateLimit`.split(/\s+/),
+);
+
+/** Returns the settings that `DebugConfig` has in both versions, sorted by their names in 1.8. */
+export function commonSettings(debugConfig: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const settings = { ...debugConfig };
+  for (const [name, path] of Object.entries(movedSettings))
+    settings[name] ??= path.split(".").reduce<unknown>((value, key) => Object(value)[key], debugConfig);
+  const { Logger: _, ...cache } = Object(settings["Cache"]);
+  settings["Cache"] = cache;
+  const names = Object.keys(settings).filter((name) => !changedSettings.has(name));
+  return Object.fromEntries(names.sort().map((name) => [name, settings[name]]));
 }

@@ -15,6 +15,7 @@ import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/mode
 import { LruCache } from "../../limits/lru-cache.ts";
 import { isRetryElsewhereError } from "../../limits/request-limit-errors.ts";
 import type { Timer } from "../../ports/clock.ts";
+import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -36,6 +37,7 @@ const lookupTimeout: Millis = 10_000;
 const watchPeriod: Millis = 1000;
 
 export interface RemoteResolverOptions extends CallerFactoryOptions {
+  readonly metrics: Metrics;
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
 }
@@ -57,11 +59,15 @@ export class RemoteResolver implements Resolver {
   readonly #unknown = new LruCache<string, Millis>(unknownMax);
   readonly #lookups = new Map<string, Promise<Caller>>();
   readonly #policies: LruCache<string, PolicyRecord>;
+  readonly #hits: Counter;
+  readonly #misses: Counter;
   #nextCheck: Timer | undefined;
 
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
     this.#callers = new CallerFactory(options);
+    this.#hits = options.metrics.counter("acl.token.cache_hit");
+    this.#misses = options.metrics.counter("acl.token.cache_miss");
     // An idle token must outlast an outage of the servers, even if it was used only once. So A1in
     // is half of the cache, and four times as large as the whole cache of Consul's client agents.
     const retention = { budget: options.cacheBudget, idleMax: Number.POSITIVE_INFINITY };
@@ -72,12 +78,16 @@ export class RemoteResolver implements Resolver {
 
   resolveNow(secret: string): Caller | undefined {
     const entry = this.#entryOf(secret);
-    return entry !== undefined && this.#isFresh(entry) ? entry.caller : undefined;
+    if (entry === undefined || !this.#isFresh(entry)) return undefined;
+    this.#hits.add(1);
+    return entry.caller;
   }
 
   async resolve(secret: string): Promise<Caller> {
     const { clock, config } = this.#options;
-    const cached = config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : this.resolveNow(secret);
+    const fresh = this.resolveNow(secret);
+    if (fresh === undefined) this.#misses.add(1);
+    const cached = fresh ?? (config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : undefined);
     const caller = cached ?? (await this.#lookUp(secret));
     if (hasExpired(caller.grants?.token, clock)) throw unknownTokenError();
     return caller;

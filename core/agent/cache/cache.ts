@@ -19,33 +19,30 @@ import type { QueryKind, QueryOf, QueryResults } from "../../catalog/model/queri
 import { sizeOf } from "../../catalog/model/size.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { cacheKeyLengthMax } from "../../limits/work-limits.ts";
-import type { Counter, Metrics } from "../../ports/telemetry.ts";
+import type { Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import { copyOfText } from "../../types/bytes.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
 import { MaxAgeCache } from "./fetched.ts";
+import { CacheMetrics } from "./metrics.ts";
 import { watch } from "./watch.ts";
 import { BackgroundRefreshCache, type BackgroundRefreshOptions, type SharedReadWithSize } from "./watched.ts";
 
-export interface AgentCacheOptions extends BackgroundRefreshOptions {
+export interface AgentCacheOptions extends Omit<BackgroundRefreshOptions, "metrics"> {
   readonly tokens: Pick<AgentTokensApi, "get">;
   readonly metrics: Metrics;
 }
 
 export class AgentCache implements CacheApi {
-  readonly #options: AgentCacheOptions;
+  readonly #options: BackgroundRefreshOptions & Pick<AgentCacheOptions, "tokens">;
   readonly #watched: BackgroundRefreshCache;
   readonly #fetched: MaxAgeCache;
   readonly #stopping = new CancelSource();
-  readonly #hits: Counter;
-  readonly #misses: Counter;
 
   constructor(options: AgentCacheOptions, budget?: CacheBudget) {
-    this.#options = options;
-    this.#watched = new BackgroundRefreshCache(options, budget);
+    this.#options = { ...options, metrics: new CacheMetrics(options.metrics) };
+    this.#watched = new BackgroundRefreshCache(this.#options, budget);
     this.#fetched = new MaxAgeCache(options.clock, budget);
-    this.#hits = options.metrics.counter("cache.hit");
-    this.#misses = options.metrics.counter("cache.miss");
   }
 
   async read<Kind extends QueryKind>(
@@ -56,6 +53,8 @@ export class AgentCache implements CacheApi {
     const { cancel } = options;
     const blockingWait = { minIndex: 0, wait: 0, ...(cancel && { cancel }), ...blocking };
     const { rendered, ...found } = await this.readShared(plainRead<Kind>(query, options), blockingWait);
+    if (query.kind === "caRoots")
+      this.#options.metrics.onRootsRead({ isHit: found.isHit, isBlocking: blockingWait.minIndex > 0 });
     return { ...found, result: rendered.result };
   }
 
@@ -108,7 +107,12 @@ export class AgentCache implements CacheApi {
     // No watch tells that the token has lost a permission, so each request looks.
     const { authorizer } = await this.#options.acl.resolve(options.token);
     const secret = copyOfText(this.#secretOf(options.token));
-    return this.#counted(await this.#fetched.fetch(secret, `${authorizer.id}\n${key}`, options, load));
+    return this.#counted(await this.#fetched.fetch(secret, `${authorizer.id}\n${key}`, options, () => this.#load(load)));
+  }
+
+  /** Called once a second. */
+  emitMetrics(): void {
+    this.#options.metrics.onEntries(this.#watched.size + this.#fetched.size);
   }
 
   /** Ends all watches, and rejects waiting reads with `closed`. */
@@ -116,6 +120,16 @@ export class AgentCache implements CacheApi {
     this.#stopping.abort();
     this.#watched.stop();
     this.#fetched.stop();
+  }
+
+  #load<Value>(load: () => Promise<Value>): Promise<Value> {
+    const { metrics } = this.#options;
+    const loading = load();
+    loading.then(
+      () => metrics.onFetched(undefined, true),
+      () => metrics.fetchErrors.add(1),
+    );
+    return loading;
   }
 
   #kept(key: string, token: string | undefined): AgentCacheResult<object> | undefined {
@@ -131,7 +145,8 @@ export class AgentCache implements CacheApi {
   }
 
   #counted<Found extends CacheMeta>(found: Found): Found {
-    (found.isHit ? this.#hits : this.#misses).add(1);
+    const { hits, misses } = this.#options.metrics;
+    (found.isHit ? hits : misses).add(1);
     return found;
   }
 }

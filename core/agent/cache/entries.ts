@@ -38,6 +38,11 @@ export class CacheEntries<Entry extends CacheKey> {
     this.#filled = new LruCache(cacheEntriesMax, { ...retention, onEvicted: (slot) => this.#evict(slot) });
   }
 
+  /** The number of entries that have a value. */
+  get size(): number {
+    return this.#filled.size;
+  }
+
   /** Counts as a use of the entry. */
   get(secret: string, key: string): Entry | undefined {
     const slot = this.#bySecret.get(secret)?.get(key);

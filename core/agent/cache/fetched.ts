@@ -28,6 +28,10 @@ export class MaxAgeCache {
     this.#entries = new CacheEntries(clock, budget);
   }
 
+  get size(): number {
+    return this.#entries.size;
+  }
+
   async fetch<Value>(
     secret: string,
     key: string,

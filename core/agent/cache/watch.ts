@@ -10,11 +10,13 @@ import { type Random, randomBetween } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { noLeader } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
+import type { CacheMetrics } from "./metrics.ts";
 
 export interface CacheWatchOptions {
   readonly store: Pick<StoreApi, "readShared" | "sharedNow">;
   readonly clock: Clock;
   readonly random: Random;
+  readonly metrics: CacheMetrics;
   readonly config: () => Pick<AgentConfig, "cache" | "server" | "datacenter" | "defaultQueryTime" | "maxQueryTime">;
 }
 
@@ -32,7 +34,7 @@ const roundMin: Millis = 1000;
 
 /** Resolves when the watcher is cancelled, and does not call it after that. */
 export async function watch<Kind extends QueryKind, Rendered extends object>(
-  { store, clock, random, config }: CacheWatchOptions,
+  { store, clock, random, metrics, config }: CacheWatchOptions,
   request: SharedRead<Kind, Rendered>,
   { cancel, onResult, onError }: Watcher<Rendered>,
 ): Promise<void> {
@@ -51,11 +53,14 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
       .readShared(request, { minIndex, wait: 0, cancel })
       .then((found) => unlessBehind(found, seen))
       .catch((error: unknown) => {
-        if (!cancel.aborted) onError(error);
+        if (cancel.aborted) return undefined;
+        metrics.fetchErrors.add(1);
+        onError(error);
         return undefined;
       });
     if (cancel.aborted) return;
     if (cached !== undefined) {
+      metrics.onFetched(request.query.kind, cached.meta.index !== seen);
       seen = cached.meta.index;
       onResult(cached);
       if (minIndex === 0 || seen > minIndex || clock.monotonic() - begun >= roundMin) {

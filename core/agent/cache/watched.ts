@@ -50,6 +50,10 @@ export class BackgroundRefreshCache {
     });
   }
 
+  get size(): number {
+    return this.#entries.size;
+  }
+
   now(secret: string, key: string): AgentCacheResult<Sized> | undefined {
     const entry = this.#entries.get(secret, key);
     if (entry?.hit === undefined || entry.failedAt === undefined) return entry?.hit;

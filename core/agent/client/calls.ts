@@ -164,7 +164,10 @@ export class ServerCalls {
       const server = call.prefersLeader && attempt === 1 ? servers.chooseForWrite() : servers.first();
       const refused = rejectReason?.();
       if (refused !== undefined) throw refused;
-      if (server === undefined) throw noServersError();
+      if (server === undefined) {
+        this.#options.metrics?.counter("client.rpc.failed").add(1);
+        throw noServersError();
+      }
       if (!isConsulMethod(method) && servers.runsConsul(server))
         throw new AgentError("unknown-method", { message: `rpc: can't find method ${method}: ${server.name} runs Consul` });
       const needsPing = !isRead && rejectReason === undefined && !servers.hasRespondedSince(server, sentAt - responseAgeMax);

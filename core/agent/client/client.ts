@@ -25,6 +25,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { Members } from "../members/members.ts";
 import type { Role, RoleOptions } from "../role.ts";
@@ -87,7 +88,10 @@ export class Client implements Role {
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, cacheBudget }), options.denials)
+      ? aclFromResolver(
+          new MeasuredResolver(new RemoteResolver({ ...runtime, config, fetch, cacheBudget }), runtime),
+          options.denials,
+        )
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

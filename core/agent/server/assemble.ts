@@ -17,6 +17,7 @@ import { withSourceAddress } from "../../ports/streams.ts";
 import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
@@ -31,6 +32,7 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
+import { ServerCallMetrics } from "./call-metrics.ts";
 import { createServerClusterApi } from "./cluster.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
@@ -191,6 +193,13 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     limits: () => currentConfig().limits.requestLimits,
     isLeader: () => raft.isLeader(),
   });
+  const callMetrics = new ServerCallMetrics({
+    clock,
+    metrics,
+    currentConfig,
+    isLeader: () => raft.isLeader(),
+    datacenters: () => datacenters.names(),
+  });
   const store: ServerStore = new ServerStore({
     clock,
     currentConfig,
@@ -211,11 +220,11 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
   const resolver = config.acl.isEnabled
-    ? serverResolver({ clock, crypto, config, catalog, store, fetch, cacheBudget })
+    ? new MeasuredResolver(serverResolver({ clock, crypto, metrics, config, catalog, store, fetch, cacheBudget }), runtime)
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
-  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter };
+  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter, callMetrics };
 }
 
 /** The work that only the leader does. */

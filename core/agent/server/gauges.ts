@@ -1,7 +1,4 @@
-/**
- * The gauges of a server, under the names of Consul 1.8, and those of later versions that
- * current dashboards show.
- */
+/** The gauges of a server, under Consul's names. */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
@@ -37,6 +34,7 @@ export function createServerGaugeEmitter(options: GaugesOptions): () => void {
   const heartbeatTimeout = metrics.gauge("raft.heartbeat_timeout");
   const timedSessions = metrics.gauge("session_ttl.active");
   const blocking = metrics.gauge("rpc.queries_blocking");
+  const peers = metrics.gauge("raft.peers");
   const lastContact = metrics.sample("raft.leader.lastContact");
   return () => {
     emitUsage();
@@ -47,7 +45,8 @@ export function createServerGaugeEmitter(options: GaugesOptions): () => void {
     heartbeatTimeout.set(raft.status()?.heartbeatTimeout ?? 0);
     timedSessions.set(sessions.size);
     blocking.set(queryCache.counts.waiters);
-    if (!raft.isLeader()) return;
+    if (!raft.isLeader()) return peers.remove?.();
+    peers.set(raft.servers().length);
     for (const { id, voter } of raft.servers()) {
       const progress = voter && id !== nodeId ? raft.progressOf(id) : undefined;
       if (progress !== undefined && Number.isFinite(progress.lastContact))

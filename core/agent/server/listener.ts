@@ -26,6 +26,7 @@ import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/serv
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import type { ServerCallMetrics } from "./call-metrics.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
@@ -44,6 +45,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly acl: AclApi;
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
+  readonly callMetrics: ServerCallMetrics;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -83,7 +85,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     logger: logger.child("rpc"),
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: withRequestLimits(options.requestLimiter, [
+    handlers: withLimitsAndMetrics(options, [
       ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
@@ -107,14 +109,17 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
 }
 
 /** As in Consul, a call for another datacenter counts here, and again at the server there. */
-function withRequestLimits(limiter: RequestLimiter, handlers: readonly NamedHandler[]): ReadonlyMap<string, RpcHandler> {
+function withLimitsAndMetrics(
+  { requestLimiter, callMetrics }: ListenerOptions,
+  handlers: readonly NamedHandler[],
+): ReadonlyMap<string, RpcHandler> {
   const limited = (handler: RpcHandler): RpcHandler => {
     return (args, call) => {
-      limiter.admitMethod(call.method, call.from.host);
+      requestLimiter.admitMethod(call.method, call.from.host);
       return handler(args, call);
     };
   };
-  return new Map(handlers.map(([method, handler]) => [method, limited(handler)]));
+  return new Map(handlers.map(([method, handler]) => [method, limited(callMetrics.measuredHandler(handler))]));
 }
 
 function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: ListenerOptions): SnapshotApi {

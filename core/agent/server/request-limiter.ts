@@ -76,6 +76,15 @@ const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
   txn: "Txn.Apply",
 };
 
+export function methodOfCommand(kind: Command["kind"]): string {
+  return methodsOfCommands[kind] ?? kind;
+}
+
+export function methodOfQuery(kind: QueryKind): string {
+  const methods: Partial<Record<QueryKind, { readonly method: string }>> = readMethods;
+  return methods[kind]?.method ?? kind;
+}
+
 export interface RequestLimiterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -110,13 +119,12 @@ export class RequestLimiter {
 
   admitQuery(kind: QueryKind): void {
     if (!this.isEnabled) return;
-    const methods: Partial<Record<QueryKind, { readonly method: string }>> = readMethods;
-    this.#admit("read", methods[kind]?.method ?? kind, localSource);
+    this.#admit("read", methodOfQuery(kind), localSource);
   }
 
   admitCommand(kind: Command["kind"], source = localSource): void {
     if (!this.isEnabled || exemptCommands.has(kind)) return;
-    this.#admit("write", methodsOfCommands[kind] ?? kind, source);
+    this.#admit("write", methodOfCommand(kind), source);
   }
 
   #admit(type: OperationType, method: string, source: string): void {

@@ -15,6 +15,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Members } from "../members/members.ts";
+import type { ServerCallMetrics } from "./call-metrics.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 
@@ -25,6 +26,7 @@ interface ServerRpcOptions {
   readonly members: Members;
   readonly datacenters: DatacenterRouter;
   readonly requestLimiter: RequestLimiter;
+  readonly callMetrics: ServerCallMetrics;
 }
 
 export class ServerRpc implements Rpc {
@@ -49,7 +51,7 @@ export class ServerRpc implements Rpc {
   }
 
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
-    const { datacenter, members, requestLimiter } = this.#options;
+    const { datacenter, members, requestLimiter, callMetrics } = this.#options;
     requestLimiter.admitMethod(call.method);
     const remote = this.#forward(options, (store, token) => store.call(call, { ...options, token }));
     if (remote !== undefined) return remote;
@@ -59,7 +61,8 @@ export class ServerRpc implements Rpc {
     // Encoding both ways gives the handler and the caller exactly what they would get over a
     // socket.
     const args = new Fields(decode(encode(argsOf(call, { ...options, datacenter }))));
-    const reply = await handler(args, { method, from: members.serverAddress(), cancel: options.cancel ?? new CancelSource() });
+    const measured = callMetrics.measuredHandler(handler);
+    const reply = await measured(args, { method, from: members.serverAddress(), cancel: options.cancel ?? new CancelSource() });
     return call.result(decode(encode(await wholeBody(reply))));
   }
 

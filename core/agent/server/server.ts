@@ -83,11 +83,12 @@ class Server implements Role {
     this.#emitGauges = createServerGaugeEmitter({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
     this.#emitServiceGauges = createServiceGaugeEmitter(clock, metrics, catalog);
     this.acl = acl;
-    this.store = aclStore ?? store;
+    const { callMetrics } = components;
+    this.store = callMetrics.measuredStore(aclStore ?? store);
     this.cluster = components.cluster;
     this.requestLimiter = requestLimiter;
     this.rpc = new ServerRpc(
-      { datacenter, acl, store: this.store, members, datacenters, requestLimiter },
+      { datacenter, acl, store: aclStore ?? store, members, datacenters, requestLimiter, callMetrics },
       components.endpoints.handlers,
     );
     this.server = {
@@ -179,7 +180,7 @@ class Server implements Role {
       catalog,
       store,
       lag,
-      aclStore: this.store,
+      aclStore: this.rpc.store,
       acl,
       resolver,
       peers,
@@ -187,6 +188,7 @@ class Server implements Role {
       snapshots,
       handlers,
       requestLimiter: this.requestLimiter,
+      callMetrics: this.#components.callMetrics,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });

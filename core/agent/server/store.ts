@@ -360,7 +360,7 @@ export class ServerStore implements StoreApi {
     const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
     const result = await raft.writeEncoded(admitted, admitted === command ? data : encodeCommand(admitted));
-    metrics.onRequest(command.kind, begun, clock.monotonic());
+    metrics.onRequest(command, begun, clock.monotonic());
     return result;
   }
 

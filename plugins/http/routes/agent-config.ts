@@ -1,17 +1,19 @@
 /**
- * The configuration that /v1/agent/self shows under DebugConfig. It has the keys of Consul 1.8.
+ * The configuration that /v1/agent/self shows under DebugConfig. It has the keys of Consul 1.21.
  * Keys of features that this agent does not have show what Consul shows if the feature is off.
  * Secrets are shown as "hidden".
  */
 
 import type { AgentApi } from "../../../core/api/agent.ts";
-import type { AgentConfig, ListenAddress } from "../../../core/config/config.ts";
+import { type AgentConfig, type ListenAddress, metricPrefixRules, syslogFacilities } from "../../../core/config/config.ts";
 import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import type { ProtocolTls } from "../../../core/config/tls.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
+import { walSegmentBytes } from "../../../core/limits/work-limits.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { raftMultiplierDefault } from "../../../core/time/raft-multiplier.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import type { Json, JsonObject } from "../../../core/types/json.ts";
+import type { Json, JsonObject, StringMap } from "../../../core/types/json.ts";
 
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {
@@ -48,8 +50,7 @@ function withPortsInUse(agent: AgentApi): AgentConfig {
   };
 }
 
-/** Consul 1.8 has one set of files. These are the server port's. */
-function encryption({ tls, autoEncrypt, connect, limits }: AgentConfig): JsonObject {
+function encryption({ tls, autoEncrypt, connect, limits, domain, nodeName, server }: AgentConfig): JsonObject {
   return {
     AutoEncryptAllowTLS: autoEncrypt.allowTls,
     AutoEncryptDNSSAN: autoEncrypt.dnsSan,
@@ -59,20 +60,57 @@ function encryption({ tls, autoEncrypt, connect, limits }: AgentConfig): JsonObj
     ConnectCAConfig: Object.fromEntries(Object.keys(connect.caConfig).map((key) => [key, "hidden"])),
     ConnectCAProvider: connect.caProvider,
     ConnectEnabled: connect.isEnabled,
-    CAFile: tls.rpc.caFile,
-    CAPath: tls.rpc.caPath,
-    CertFile: tls.rpc.certFile,
     EnableAgentTLSForChecks: tls.isForChecks,
     HTTPSHandshakeTimeout: duration(limits.httpsHandshakeTimeout),
     ServerName: tls.serverName,
-    TLSCipherSuites: tls.rpc.cipherSuites,
-    TLSMinVersion: tls.rpc.versionMin === "TLSv1.3" ? "tls13" : "tls12",
-    VerifyIncoming: tls.rpc.verifyIncoming && tls.https.verifyIncoming,
-    VerifyIncomingHTTPS: tls.https.verifyIncoming,
-    VerifyIncomingRPC: tls.rpc.verifyIncoming,
-    VerifyOutgoing: tls.verifyOutgoing,
-    VerifyServerHostname: tls.verifyServerHostname,
+    TLS: {
+      AutoTLS: autoEncrypt.tls,
+      Domain: domain,
+      EnableAgentTLSForChecks: tls.isForChecks,
+      GRPC: protocolTls(withoutTls),
+      HTTPS: protocolTls(tls.https),
+      InternalRPC: {
+        ...protocolTls(tls.rpc),
+        VerifyOutgoing: tls.verifyOutgoing,
+        VerifyServerHostname: tls.verifyServerHostname,
+      },
+      NodeName: nodeName,
+      ServerMode: server,
+      ServerName: tls.serverName,
+    },
   };
+}
+
+const withoutTls: ProtocolTls = {
+  caFile: "",
+  caPath: "",
+  certFile: "",
+  keyFile: "",
+  verifyIncoming: false,
+  versionMin: "TLSv1.2",
+  cipherSuites: [],
+};
+
+function protocolTls(tls: ProtocolTls): JsonObject {
+  return {
+    CAFile: tls.caFile,
+    CAPath: tls.caPath,
+    CertFile: tls.certFile,
+    CipherSuites: tls.cipherSuites,
+    KeyFile: "hidden",
+    TLSMinVersion: tls.versionMin.replace(".", "_"),
+    UseAutoCert: false,
+    VerifyIncoming: tls.verifyIncoming,
+    VerifyOutgoing: false,
+    VerifyServerHostname: false,
+  };
+}
+
+/** Hides the values whose names suggest a secret, by Consul's rule. */
+function withoutSecrets(map: StringMap): StringMap {
+  return Object.fromEntries(
+    Object.entries(map).map(([name, value]) => [name, /key|token|secret/i.test(name) ? "hidden" : value]),
+  );
 }
 
 const duration = (millis: Millis): string => formatDuration(millis);
@@ -85,7 +123,7 @@ function identity(agent: AgentApi): JsonObject {
   return {
     Bootstrap: config.bootstrap,
     BootstrapExpect: config.bootstrapExpect,
-    NonVotingServer: config.readReplica,
+    ReadReplica: config.readReplica,
     AutopilotCleanupDeadServers: config.autopilot.cleanupDeadServers,
     AutopilotLastContactThreshold: duration(config.autopilot.lastContactThreshold),
     AutopilotMaxTrailingLogs: config.autopilot.maxTrailingLogs,
@@ -100,40 +138,57 @@ function identity(agent: AgentApi): JsonObject {
     RetryJoinIntervalLAN: duration(config.retryInterval),
     RetryJoinLAN: config.retryJoin.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsLAN: config.retryMax,
-    StartJoinAddrsLAN: config.startJoin.map(redactAutoJoinEntry),
     RetryJoinIntervalWAN: duration(config.retryIntervalWan),
     RetryJoinWAN: config.retryJoinWan.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsWAN: config.retryMaxWan,
-    StartJoinAddrsWAN: config.startJoinWan.map(redactAutoJoinEntry),
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,
     PrimaryDatacenter: config.acl.primaryDatacenter,
     ...accessControl(config),
     DevMode: config.devMode,
+    Locality: config.locality === undefined ? null : { Region: config.locality.region, Zone: config.locality.zone },
     NodeID: agent.nodeId,
-    NodeMeta: config.nodeMeta,
+    NodeMeta: withoutSecrets(config.nodeMeta),
     NodeName: config.nodeName,
     PidFile: config.pidFile,
     Revision: "",
     ServerMode: config.server,
-    TaggedAddresses: config.taggedAddresses,
+    TaggedAddresses: withoutSecrets(config.taggedAddresses),
     Version: agent.version,
+    VersionMetadata: "",
     VersionPrerelease: "",
   };
 }
 
-function accessControl({ acl }: AgentConfig): JsonObject {
+function accessControl({ acl, dataDir, datacenter, nodeName }: AgentConfig): JsonObject {
   return {
-    ACLDatacenter: acl.primaryDatacenter,
-    ACLDefaultPolicy: acl.defaultPolicy,
-    ACLDownPolicy: acl.downPolicy,
     ACLEnableKeyListPolicy: acl.demandsKeyList,
-    ACLEnableTokenPersistence: acl.persistsTokens,
-    ACLPolicyTTL: duration(acl.policyTtl),
-    ACLRoleTTL: duration(acl.isEnabled ? acl.roleTtl : 0),
+    ACLInitialManagementToken: "hidden",
+    ACLResolverSettings: {
+      ACLDefaultPolicy: acl.defaultPolicy,
+      ACLDownPolicy: acl.downPolicy,
+      ACLPolicyTTL: duration(acl.policyTtl),
+      ACLRoleTTL: duration(acl.isEnabled ? acl.roleTtl : 0),
+      ACLTokenTTL: duration(acl.tokenTtl),
+      ACLsEnabled: acl.isEnabled,
+      Datacenter: datacenter,
+      EnterpriseMeta: {},
+      NodeName: nodeName,
+    },
     ACLTokenReplication: acl.replicatesTokens,
-    ACLTokenTTL: duration(acl.tokenTtl),
+    ACLTokens: {
+      ACLAgentRecoveryToken: "hidden",
+      ACLAgentToken: "hidden",
+      ACLConfigFileRegistrationToken: "hidden",
+      ACLDNSToken: "hidden",
+      ACLDefaultToken: "hidden",
+      ACLReplicationToken: "hidden",
+      DataDir: dataDir ?? "",
+      EnablePersistence: acl.persistsTokens,
+      EnterpriseConfig: {},
+    },
     ACLsEnabled: acl.isEnabled,
+    DefaultIntentionPolicy: acl.intentionPolicy,
   };
 }
 
@@ -180,23 +235,28 @@ function interfaces(config: AgentConfig): JsonObject {
     DNSNodeTTL: duration(dns.nodeTtl),
     DNSOnlyPassing: dns.onlyPassing,
     DNSPort: ports.dns,
+    DNSRecursorStrategy: dns.recursorStrategy,
     DNSRecursorTimeout: duration(dns.recursorTimeout),
     DNSRecursors: config.recursors,
     DNSSOA: { Expire: dns.soa.expire, Minttl: dns.soa.minTtl, Refresh: dns.soa.refresh, Retry: dns.soa.retry },
     DNSServiceTTL: Object.fromEntries(Object.entries(dns.serviceTtl).map(([name, ttl]) => [name, duration(ttl)])),
     DNSUDPAnswerLimit: dns.udpAnswerLimit,
     DisableHTTPUnprintableCharFilter: !http.unprintableCharFilter,
-    EnableUI: config.ui,
     HTTPAddrs: config.httpAddrs.map((at) => listener(at, "tcp")),
     HTTPBlockEndpoints: http.blockEndpoints,
     HTTPMaxConnsPerClient: limits.httpMaxConnsPerClient,
+    HTTPMaxHeaderBytes: http.maxHeaderBytes,
     HTTPPort: ports.http,
-    HTTPResponseHeaders: http.responseHeaders,
+    HTTPResponseHeaders: withoutSecrets(http.responseHeaders),
     HTTPSAddrs: config.httpsAddrs.map((at) => listener(at, "tcp")),
     HTTPSPort: ports.https,
-    Cache: { EntryFetchMaxBurst: config.cache.fetchMaxBurst, EntryFetchRate: Math.min(config.cache.fetchRate, Number.MAX_VALUE) },
+    Cache: {
+      EntryFetchMaxBurst: config.cache.fetchMaxBurst,
+      EntryFetchRate: Math.min(config.cache.fetchRate, Number.MAX_VALUE),
+      Logger: null,
+    },
     RPCMaxBurst: config.limits.rpcMaxBurst,
-    RPCRateLimit: Number.isFinite(limits.rpcRate) ? limits.rpcRate : -1,
+    RPCRateLimit: Math.min(limits.rpcRate, Number.MAX_VALUE),
     RequestLimitsMode: ["disabled", "permissive", "enforcing"].indexOf(limits.requestLimits.mode),
     RequestLimitsReadRate: Math.min(limits.requestLimits.readRate, Number.MAX_VALUE),
     RequestLimitsWriteRate: Math.min(limits.requestLimits.writeRate, Number.MAX_VALUE),
@@ -206,14 +266,25 @@ function interfaces(config: AgentConfig): JsonObject {
     HTTPUseCache: http.useCache,
     KVMaxValueSize: limits.kvMaxValueSize,
     TxnMaxReqLen: limits.txnMaxReqLen,
-    UIContentPath: config.uiContentPath,
-    UIDir: config.uiDir,
+    UIConfig: {
+      ContentPath: config.uiContentPath,
+      DashboardURLTemplates: withoutSecrets(config.uiDashboards),
+      Dir: config.uiDir,
+      Enabled: config.ui,
+      HCPEnabled: false,
+      MetricsProvider: "",
+      MetricsProviderFiles: [],
+      MetricsProviderOptionsJSON: "",
+      MetricsProxy: { AddHeaders: [], BaseURL: "", PathAllowlist: [] },
+    },
+    UseStreamingBackend: config.useStreamingBackend,
   };
 }
 
 function behaviour(config: AgentConfig): JsonObject {
   const raftMultiplier = config.raftMultiplier ?? raftMultiplierDefault;
   return {
+    AutoReloadConfig: config.autoReloadConfig,
     CheckOutputMaxSize: config.checkOutputMaxSize,
     CheckUpdateInterval: duration(config.checkUpdateInterval),
     Checks: config.checks.map((check): Json => ({ ID: check.id, Name: check.name })),
@@ -234,7 +305,7 @@ function behaviour(config: AgentConfig): JsonObject {
     LeaveDrainTime: duration(config.leaveDrainTime),
     LeaveOnTerm: config.leaveOnTerminate,
     Logging: {
-      EnableSyslog: false,
+      EnableSyslog: config.enableSyslog,
       LogFilePath: config.logFile,
       LogJSON: config.logJson,
       LogLevel: config.logLevel.toUpperCase(),
@@ -242,7 +313,7 @@ function behaviour(config: AgentConfig): JsonObject {
       LogRotateDuration: duration(config.logRotateDuration),
       LogRotateMaxFiles: config.logRotateMaxFiles,
       Name: "",
-      SyslogFacility: "LOCAL0",
+      SyslogFacility: syslogFacilities[config.syslogFacility] ?? "",
     },
     MaxQueryTime: duration(config.maxQueryTime),
     RaftSnapshotInterval: duration(config.raftSnapshotInterval),
@@ -255,15 +326,16 @@ function behaviour(config: AgentConfig): JsonObject {
     SessionTTLMin: duration(config.sessionTtlMin),
     Telemetry: telemetry(config.telemetry),
     SkipLeaveOnInt: config.skipLeaveOnInterrupt,
+    // The handlers of watches may hold secrets in any argument or header.
+    Watches: config.watches.map((watch): Json => ({ type: String(watch["type"]) })),
   };
 }
 
 function telemetry(settings: AgentConfig["telemetry"]): JsonObject {
-  const rules = (sign: string): string[] =>
-    settings.prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
+  const { allowed, blocked } = metricPrefixRules(settings);
   return {
-    AllowedPrefixes: rules("+"),
-    BlockedPrefixes: rules("-"),
+    AllowedPrefixes: allowed,
+    BlockedPrefixes: blocked,
     CirconusAPIApp: "",
     CirconusAPIToken: "hidden",
     CirconusAPIURL: "",
@@ -279,11 +351,22 @@ function telemetry(settings: AgentConfig["telemetry"]): JsonObject {
     CirconusSubmissionURL: "",
     Disable: false,
     DisableHostname: settings.disableHostname,
+    DisablePerTenancyUsageMetrics: true,
     DogstatsdAddr: collector(settings.dogstatsdAddress),
     DogstatsdTags: settings.dogstatsdTags,
+    EnableHostMetrics: false,
     FilterDefault: settings.filterDefault,
     MetricsPrefix: settings.metricsPrefix,
-    PrometheusRetentionTime: duration(settings.prometheusRetentionTime),
+    PrometheusOpts: {
+      CounterDefinitions: [],
+      // Netdata scrapes the agent unless this is "0s".
+      Expiration: duration(settings.prometheusRetentionTime),
+      GaugeDefinitions: [],
+      Name: settings.metricsPrefix,
+      Registerer: null,
+      SummaryDefinitions: [],
+    },
+    RetryFailedConfiguration: true,
     StatsdAddr: collector(settings.statsdAddress),
     StatsiteAddr: collector(settings.statsiteAddress),
   };
@@ -300,8 +383,10 @@ function gossip(config: AgentConfig): JsonObject {
     SerfAllowedCIDRsLAN: config.serfLanAllowedCidrs,
     SerfAllowedCIDRsWAN: config.serfWanAllowedCidrs,
     DisableKeyringFile: config.disableKeyringFile,
-    EncryptVerifyIncoming: config.encryptVerifyIncoming,
-    EncryptVerifyOutgoing: config.encryptVerifyOutgoing,
+    StaticRuntimeConfig: {
+      EncryptVerifyIncoming: config.encryptVerifyIncoming,
+      EncryptVerifyOutgoing: config.encryptVerifyOutgoing,
+    },
   };
 }
 
@@ -318,14 +403,61 @@ function pool(name: "LAN" | "WAN", settings: AgentConfig["gossipLan"]): JsonObje
 
 /** Features that are off, and limits that cannot be changed. */
 const switchedOff: JsonObject = {
-  ACLAgentMasterToken: "hidden",
-  ACLAgentToken: "hidden",
-  ACLDisabledTTL: "2m0s",
-  ACLMasterToken: "hidden",
-  ACLReplicationToken: "hidden",
-  ACLToken: "hidden",
   AEInterval: "1m0s",
-  AutoConfig: { DNSSANs: [], Enabled: false, IPSANs: [], IntroToken: "hidden", IntroTokenFile: "", ServerAddresses: [] },
+  AdvertiseReconnectTimeout: "0s",
+  AutoConfig: {
+    Authorizer: {
+      AllowReuse: false,
+      AuthMethod: {
+        ACLAuthMethodEnterpriseFields: {},
+        Config: {
+          BoundAudiences: null,
+          BoundIssuer: "",
+          ClaimMappings: null,
+          ClockSkewLeeway: 0,
+          ExpirationLeeway: 0,
+          JWKSCACert: "",
+          JWKSURL: "",
+          JWTSupportedAlgs: null,
+          JWTValidationPubKeys: null,
+          ListClaimMappings: null,
+          NotBeforeLeeway: 0,
+          OIDCDiscoveryCACert: "",
+          OIDCDiscoveryURL: "",
+        },
+        Description: "",
+        DisplayName: "",
+        EnterpriseMeta: {},
+        MaxTokenTTL: "0s",
+        Name: "Auto Config Authorizer",
+        RaftIndex: { CreateIndex: 0, ModifyIndex: 0 },
+        TokenLocality: "",
+        Type: "jwt",
+      },
+      ClaimAssertions: [],
+      Enabled: false,
+    },
+    DNSSANs: [],
+    Enabled: false,
+    IPSANs: [],
+    IntroToken: "hidden",
+    IntroTokenFile: "",
+    ServerAddresses: [],
+  },
+  AutoReloadConfigCoalesceInterval: "1s",
+  BuildDate: "1970-01-01 00:00:01 +0000 UTC",
+  Cloud: {
+    AuthURL: "",
+    ClientID: "",
+    ClientSecret: "hidden",
+    Hostname: "",
+    ManagementToken: "hidden",
+    NodeID: "",
+    NodeName: "",
+    ResourceID: "",
+    ScadaAddress: "",
+    TLSConfig: null,
+  },
   CheckDeregisterIntervalMin: "1m0s",
   CheckReapInterval: "30s",
   ConnectMeshGatewayWANFederationEnabled: false,
@@ -335,25 +467,42 @@ const switchedOff: JsonObject = {
   ConsulCoordinateUpdatePeriod: "5s",
   ConsulServerHealthInterval: "2s",
   DisableAnonymousSignature: true,
+  EnableXDSLoadBalancing: false,
   EncryptKey: "hidden",
   EnterpriseRuntimeConfig: {},
+  Experiments: [],
   ExposeMaxPort: 21755,
   ExposeMinPort: 21500,
   GRPCAddrs: [],
+  GRPCKeepaliveInterval: "0s",
+  GRPCKeepaliveTimeout: "0s",
   GRPCPort: -1,
+  GRPCTLSAddrs: [],
   // Nomad reads this one from an agent of 1.14 or later that it reaches by HTTPS.
   GRPCTLSPort: -1,
-  KeyFile: "hidden",
+  LocalProxyConfigResyncInterval: "0s",
+  PeeringEnabled: false,
+  PeeringTestAllowPeerRegistrations: false,
   PrimaryGateways: [],
   PrimaryGatewaysInterval: "30s",
+  RPCClientTimeout: "0s",
+  RPCConfig: { EnableStreaming: true },
+  RaftLogStoreConfig: {
+    Backend: "wal",
+    BoltDB: { NoFreelistSync: false },
+    DisableLogCache: false,
+    Verification: { Enabled: false, Interval: "0s" },
+    WAL: { SegmentSize: walSegmentBytes },
+  },
+  RaftPreVoteDisabled: false,
   RaftProtocol: 3,
+  Reporting: { License: { Enabled: false } },
   SegmentLimit: 64,
   SegmentName: "",
   SegmentNameLimit: 64,
   Segments: [],
+  ServerRejoinAgeMax: "0s",
   SyncCoordinateIntervalMin: "15s",
   SyncCoordinateRateTarget: 64,
-  TLSPreferServerCipherSuites: false,
-  // The handlers of watches may hold secrets in any argument or header.
-  Watches: [],
+  XDSUpdateRateLimit: 0,
 };

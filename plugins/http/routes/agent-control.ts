@@ -22,7 +22,7 @@ import { agentPluginsRoute } from "./agent-plugins.ts";
 import { agentWarningsRoute } from "./agent-warnings.ts";
 import { memberFilter } from "./filters.ts";
 import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
-import { prometheusContentType, prometheusText } from "./prometheus.ts";
+import { processMetricsText, prometheusContentType, prometheusText } from "./prometheus.ts";
 import { notSupported } from "./unsupported.ts";
 
 export function agentControlRoutes(context: ApiContext): readonly Route[] {
@@ -159,7 +159,9 @@ async function metrics(context: ApiContext, request: HttpRequest): Promise<HttpR
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);
   const totals = prometheus && isReadableMetrics(readable) ? readable.totals() : undefined;
   if (totals !== undefined) {
-    const body = utf8(prometheusText({ ...totals, gauges: totals.gauges.filter(shows) }));
+    const usage = await context.host?.processUsage?.();
+    const agentText = prometheusText({ ...totals, gauges: totals.gauges.filter(shows) });
+    const body = utf8(usage === undefined ? agentText : agentText + processMetricsText(usage));
     return { status: 200, headers: ["Content-Type", prometheusContentType], body };
   }
   if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");

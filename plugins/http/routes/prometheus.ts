@@ -4,6 +4,7 @@
  */
 
 import { sortByBytes } from "../../../core/go/json-write.ts";
+import type { ProcessUsage } from "../../../core/ports/host.ts";
 import type { MetricAggregate, MetricLabels, MetricsTotals } from "../../../core/ports/telemetry.ts";
 
 export const prometheusContentType = "text/plain; version=0.0.4; charset=utf-8";
@@ -44,9 +45,35 @@ export function prometheusText({ gauges, counters, samples }: MetricsTotals): st
       const { type, lines } = families.get(name) as Family;
       const keys = [...lines.keys()];
       sortByBytes(keys);
-      return `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n${keys.map((key) => lines.get(key)).join("")}`;
+      return familyHeader(name, type) + keys.map((key) => lines.get(key)).join("");
     })
     .join("");
+}
+
+/** Prometheus' library for Go reports this for a limit that is not set. */
+const unlimited = 2 ** 64;
+
+/** The standard metrics of a process. As in Consul, no prefix and no filter applies to them. */
+export function processMetricsText(usage: ProcessUsage): string {
+  const metrics: readonly (readonly [name: string, type: Family["type"], value: number | undefined])[] = [
+    ["process_cpu_seconds_total", "counter", usage.cpuSeconds],
+    ["process_max_fds", "gauge", usage.descriptorsMax],
+    ["process_network_receive_bytes_total", "counter", usage.receivedBytes],
+    ["process_network_transmit_bytes_total", "counter", usage.sentBytes],
+    ["process_open_fds", "gauge", usage.descriptors],
+    ["process_resident_memory_bytes", "gauge", usage.residentBytes],
+    ["process_start_time_seconds", "gauge", usage.startedAt / 1000],
+    ["process_virtual_memory_bytes", "gauge", usage.virtualBytes],
+    ["process_virtual_memory_max_bytes", "gauge", usage.virtualBytesMax],
+  ];
+  let text = "";
+  for (const [name, type, value] of metrics)
+    if (value !== undefined) text += `${familyHeader(name, type)}${name} ${goFloat(Math.min(value, unlimited))}\n`;
+  return text;
+}
+
+function familyHeader(name: string, type: Family["type"]): string {
+  return `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n`;
 }
 
 function summary(name: string, sample: MetricAggregate & { readonly quantiles: readonly number[] }): string {

@@ -393,8 +393,9 @@ Connect and config entries:
 Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
-  log_json: Changes the format of the log to one JSON object per line. On standard output these lines are
-    indented, and the messages of the start remain plain text. The files of `log_file` hold only JSON.
+  log_json: Changes the format of the log to one JSON object per line. This includes the banner, errors
+    during the start, and what plugins print with `console.log`. Only the flag can apply to a configuration file that cannot be
+    parsed. Complaints about the command line or the environment remain plain text.
   log_file: Also writes the log to files. The value is a directory, or a path from which the names of
     the files are made.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
@@ -415,7 +416,8 @@ Telemetry:
   telemetry.disable_hostname: Leaves the host name out of the names of gauges. It is true by default
     in an agent from `createAgent`.
   telemetry.prefix_filter: Rules that keep or drop metrics by the beginning of their names, such as
-    `+consul.raft` and `-consul.http`. The longest matching prefix decides.
+    `+consul.raft` and `-consul.api`. The longest matching prefix decides. The metric `rpc.server.call` is
+    off unless a rule is exactly `+consul.rpc.server.call`.
   telemetry.filter_default: Keeps the metrics that no rule of `telemetry.prefix_filter` matches.
 
 Older names:

@@ -13,16 +13,27 @@ The agent:
     exists only while there is such a warning. The troubleshooting guide explains each code.
   cache.hit: Reads that the agent's cache answered with an entry that it had.
   cache.miss: Reads for which the agent's cache had to fetch the answer.
+  cache.entries_count, consul.cache.entries_count: The entries in the agent's cache. A server has none for its own
+    datacenter, because it reads its state directly.
+  cache.fetch_success, consul.cache.fetch_success: Responses that the cache has fetched. `result_not_modified` is `true`
+    if a blocking query ended without a change.
+  cache.fetch_error, consul.cache.fetch_error: Fetches of the cache that have failed.
+  acl.ResolveToken: The time to find the permissions of a token. A read resolves its token again before it responds, so
+    the count is higher than that of the requests.
+  acl.token.cache_hit: Tokens that were resolved from the cache. Client agents have this cache, and so do the servers of a
+    secondary datacenter without token replication.
+  acl.token.cache_miss: Tokens that were not in that cache, or whose TTL had expired.
   agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` is about the
     agent's own, and `agent.tls.ca.expiry` about the first of its authorities to expire. If HTTPS has
     other files, `agent.tls.https_cert.expiry` and `agent.tls.https_ca.expiry` are about those.
   client.rpc: Requests that this agent has made to the servers' state.
   client.rpc.exceeded: Requests that were refused because of `limits.rpc_rate`.
   client.rpc.failed: Calls of a client agent that got no answer from the server in the label.
+    Calls for which the agent knew no server are counted without the label.
 
 HTTP:
-  http.<method>.<route>: The time to answer a request, including the wait of a blocking query. In the
-    route, dots replace slashes and `_` stands for the rest of the path, as in `http.GET.v1.kv._`.
+  api.http: The time to answer a request, including the wait of a blocking query. `path` is the route with `_` for each
+    slash, and without the part that varies, such as `v1_kv_`.
   client.api.<call>: Requests to the catalog's routes. The calls are `catalog_register`,
     `catalog_deregister`, `catalog_datacenters`, `catalog_nodes`, `catalog_services`,
     `catalog_service_nodes`, `catalog_connect_service_nodes` and `catalog_node_services`.
@@ -34,6 +45,8 @@ HTTP:
 DNS:
   dns.domain_query: The time to answer a question about the agent's domain.
   dns.ptr_query: The time to answer a reverse lookup.
+  dns.query: The time to answer a query of either kind. `type` is its record type, such as `A` or `SRV`. Rare types are
+    counted as `OTHER`.
   dns.stale_queries: Lookups whose server had had no contact with the leader for more than 5 seconds.
   dns.stale_answers: Answers that a client agent gave from the last state that it knew, because no server
     answered.
@@ -87,6 +100,16 @@ Requests to servers:
   rpc.rate_limit.exceeded: Requests beyond `limits.request_limits`, with the labels `limit_type`, `op`
     and `mode`. In permissive mode they were still served.
   rpc.rate_limit.log_dropped: Those of these requests that were not logged, because another one just was.
+  rpc.server.call: The time of a call to this server, by RPC method. Requests to the server's own HTTP API and DNS count
+    under the method that a client agent would call. **It is off unless `telemetry.prefix_filter` has
+    `+consul.rpc.server.call`.** Only reads have the labels `allow_stale` and `blocking`. A datacenter that the server does
+    not know is counted as `unknown`. Unlike in Consul, the leader's own writes are left out, so `rpc_type` is always `net/rpc`.
+  grpc.server.connection.count: The gRPC connections that Consul's agents have opened to the server port. `server_type` is
+    always `internal`.
+  grpc.server.connections: Those connections that are open.
+  grpc.server.stream.count: The subscriptions that were started over gRPC.
+  grpc.server.streams: Those subscriptions that are open.
+  grpc.server.request.count: Other gRPC calls.
   rpc.query: Reads of the server's state.
   rpc.queries_blocking: The blocking queries that are waiting for a change.
   rpc.consistentRead: The time that a consistent read waits for the confirmation of the leadership.
@@ -96,6 +119,11 @@ Requests to servers:
   catalog.register: The time from the arrival of a registration to its result.
   catalog.deregister: The time from the arrival of a deregistration to its result.
   session.apply: The time to create or destroy a session.
+  acl.apply: The time to commit a change of any ACL record. Consul no longer reports it, but its dashboard shows it.
+  acl.token.upsert, acl.policy.upsert, acl.role.upsert, acl.authmethod.upsert, acl.bindingrule.upsert: The time to commit a
+    new or changed ACL record of this kind.
+  acl.token.delete, acl.policy.delete, acl.role.delete, acl.authmethod.delete, acl.bindingrule.delete: The time to commit
+    the deletion of an ACL record of this kind.
   session.renew: The time to renew a session.
   catalog.service.query: Reads of the instances of a service in the catalog.
   catalog.service.query-tags: Reads of the instances of a service that select by tags.
@@ -113,7 +141,22 @@ Requests to servers:
   prepared-query.execute_remote: The time to execute a prepared query for another datacenter that fails
     over to this one.
 
+The service mesh:
+  mesh.active-root-ca.expiry: The seconds until the root certificate of the mesh expires. The leader reports it, once the
+    certificate authority is in use.
+  mesh.active-signing-ca.expiry: The same for the certificate that signs those of services. That is the root in the primary
+    datacenter, and an intermediate certificate in the others.
+  leaf-certs.entries_count: The certificates of services that this agent holds.
+  cache.connect-ca-root.hit, consul.cache.connect-ca-root.hit: Reads of the mesh's roots that the agent's cache answered at
+    once.
+  cache.connect-ca-root.miss_new, consul.cache.connect-ca-root.miss_new: Reads for which the cache had to fetch the roots.
+  cache.connect-ca-root.miss_block, consul.cache.connect-ca-root.miss_block: Blocking queries that waited for a change of the
+    roots.
+  cache.connect-ca-root.fetch_success, consul.cache.connect-ca-root.fetch_success: Those of `cache.fetch_success` that hold
+    the roots.
+
 Raft:
+  raft.peers: The servers in the Raft configuration, including this one. The leader reports it.
   raft.apply: Entries that were proposed to the log.
   raft.commitTime: The time from the proposal of an entry to its result.
   raft.commitNumLogs: The entries in the last batch that the leader applied.
@@ -131,20 +174,26 @@ Raft:
   raft.state.follower: How often this server has become a follower.
   raft.state.candidate: How often this server has become a candidate. Pre-votes do not count.
   raft.state.leader: How often this server has become the leader.
-  raft.candidate.electSelf: The time that this server spent in an election, including the pre-vote.
+  raft.candidate.preElectSelf: The time that this server spent in a pre-vote.
+  raft.candidate.electSelf: The time that this server spent in an election, after the pre-vote.
   raft.transition.heartbeat_timeout: How often this server has begun an election or a pre-vote.
   raft.transition.leader_lease_timeout: How often this server has stopped leading without knowing a new
     leader.
-  raft.replication.appendEntries.rpc.<id>: The time until the follower with this node ID answers an
-    append.
-  raft.replication.appendEntries.logs.<id>: Entries that were sent to that follower.
-  raft.replication.heartbeat.<id>: The time until that follower answers a heartbeat.
+  raft.replication.appendEntries.rpc, raft.replication.appendEntries.rpc.<id>: The time until the follower with this node
+    ID answers an append.
+  raft.replication.appendEntries.logs, raft.replication.appendEntries.logs.<id>: Entries that were sent to that follower.
+  raft.replication.heartbeat, raft.replication.heartbeat.<id>: The time until that follower answers a heartbeat.
   raft.rpc.appendEntries: The time that a follower takes to handle an append, without the disk.
   raft.rpc.appendEntries.storeLogs: The time that a follower takes to write a batch of entries to its disk.
   raft.rpc.appendEntries.processLogs: The time that a follower takes to apply a batch of entries.
   raft.rpc.processHeartbeat: The time to handle a heartbeat.
   raft.rpc.requestVote: The time to handle a request for a vote or a pre-vote.
   raft.rpc.installSnapshot, raft.fsm.restore: The time to install a snapshot from the leader.
+  raft.wal.log_appends: The batches of entries that this server has written to its log.
+  raft.wal.log_entries_written: The entries in those batches.
+  raft.wal.log_entry_bytes_written: The bytes of the commands in those entries, without the framing of the log.
+  raft.wal.stable_sets: How often this server has saved its term and vote.
+  raft.compactLogs: The time to remove the entries from the log that a snapshot covers.
   raft.snapshot.takeSnapshot: The time to capture the state and save it as a snapshot.
   raft.fsm.snapshot: The time to capture the state for a snapshot.
   raft.snapshot.persist, fsm.persist: The time to save the captured state.
@@ -164,6 +213,8 @@ The sync of Kubernetes Services:
 
 The state machine:
   raft.fsm.apply: The time to apply one entry, as the mean of its batch.
+  raft.thread.fsm.saturation: The share of the time that this server spends on applying entries, from 0 to 1. It is
+    measured over at least a second.
   fsm.kvs: The time to apply a write of a key. `op` is `set`, `cas`, `lock`, `unlock`, `delete`,
     `delete-cas` or `delete-tree`.
   fsm.txn: The time to apply a transaction.
@@ -172,11 +223,16 @@ The state machine:
   fsm.session: The time to apply a change of a session. `op` is `create` or `destroy`.
   fsm.coordinate.batch-update: The time to apply a batch of network coordinates.
   fsm.autopilot: The time to apply a change of autopilot's configuration.
+  fsm.acl.token: The time to apply a change of a token. `op` is `upsert`, `delete` or `bootstrap`.
+  fsm.acl.policy, fsm.acl.role, fsm.acl.authmethod, fsm.acl.bindingrule: The time to apply a change of an ACL record of this
+    kind. `op` is `upsert` or `delete`.
+  fsm.ca, consul.fsm.ca: The time to apply a change of the mesh's certificate authority. `op` is `set-roots-config`.
+  fsm.intention, consul.fsm.intention: The time to apply a change of an intention. `op` is `create`, `update`, `upsert` or
+    `delete`.
   fsm.tombstone: The time to apply the removal of tombstones. `op` is `reap`.
 
 Gossip:
-  serf.member.join: Members that have joined. On a server, the metrics of this section count the LAN and
-    the WAN together.
+  serf.member.join: Members that have joined. In this section, the label `network` is `lan`, or `wan` for a server's second pool.
   serf.member.left: Members that have left.
   serf.member.failed: Members that were declared failed.
   serf.member.flap: Members that came back soon after they had failed.
@@ -194,6 +250,9 @@ Gossip:
   serf.coordinate.rejected: Updates of the coordinate that were dropped as implausible.
   serf.snapshot.appendLine: The time to append to the file of known members.
   serf.snapshot.compact: The time to rewrite the file of known members.
+  memberlist.node.instances: The members in each `node_state`, which is `alive`, `suspect`, `dead` or `left`.
+  memberlist.queue.broadcasts: The number of messages about members that wait to be gossiped.
+  memberlist.size.local: The size of the last list of members that this agent sent, in bytes on the wire.
   memberlist.health.score: How much this agent doubts its own timeliness. 0 is healthy, and each point
     lengthens the timeouts of its probes. It is not reported while it stays at 0.
   memberlist.degraded.probe: Probes that got more time because of that score.

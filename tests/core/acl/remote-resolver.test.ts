@@ -6,6 +6,7 @@ import { CacheBudget } from "../../../core/limits/cache-budget.ts";
 import { singleTurnAclRulesLengthMax, tokenRulesCharactersMax } from "../../../core/limits/work-limits.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
+import { CountedMetrics } from "../../support/counted.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -37,17 +38,40 @@ function resolving(more: Partial<AclConfig> = {}) {
   };
   const cacheBudget = new CacheBudget({ clock });
   cacheBudget.start();
-  const resolver = new RemoteResolver({ clock, crypto: webCrypto, config: { acl, datacenter: "dc1" }, fetch, cacheBudget });
+  const metrics = new CountedMetrics();
+  const resolver = new RemoteResolver({
+    clock,
+    metrics,
+    crypto: webCrypto,
+    config: { acl, datacenter: "dc1" },
+    fetch,
+    cacheBudget,
+  });
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(
       ({ authorizer }) => (["write", "read"] as const).find((action) => authorizer.allows("operator", action)),
       (error: AgentError) => error.code,
     );
-  return { cacheBudget, clock, servers, resolver, level };
+  return { cacheBudget, metrics, clock, servers, resolver, level };
 }
 
 describe("RemoteResolver", () => {
+  for (const downPolicy of ["extend-cache", "async-cache"] as const)
+    it(`RemoteResolver counts cache hits, and a new or expired token as a miss, with ${downPolicy}`, async () => {
+      const { clock, metrics, level } = resolving({ downPolicy });
+      for (let count = 0; count < 4; count++) await level();
+      await clock.advance(ttl);
+      await level();
+      assert.deepEqual(
+        [...metrics.told],
+        [
+          ["Counters acl.token.cache_hit ", 3],
+          ["Counters acl.token.cache_miss ", 2],
+        ],
+      );
+    });
+
   it("RemoteResolver fetches a token once for concurrent requests, and again after the shortest relevant TTL", async () => {
     const { clock, servers, resolver, level } = resolving({ policyTtl: 5000, roleTtl: 1 });
     await Promise.all([level(), level(), level()]);

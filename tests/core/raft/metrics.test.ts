@@ -1,3 +1,4 @@
+import { createMetrics } from "../../../adapters/shared/metrics.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { RaftMetrics } from "../../../core/raft/metrics.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -20,6 +21,40 @@ describe("Raft's metrics", () => {
     metrics.onSent({ ...append, entries: [], isCommitOnly: true }, 0);
     metrics.onSent({ ...append, entries: [{ index: 2, term: 1, type: 0, data: new Uint8Array(1) }] }, 5000);
     metrics.onReceived(reply, 5002, 0);
-    assert.deepEqual(times, [2]);
+    // It is reported with a label, and with the ID in its name.
+    assert.deepEqual(times, [2, 2]);
+  });
+
+  const measuring = () => {
+    const all = createMetrics({ wall: () => 0, monotonic: () => 0 });
+    const sumOf = (name: string) => {
+      const { counters, samples } = all.snapshot();
+      return [...counters, ...samples].find((metric) => metric.name === `consul.raft.${name}`)?.sum;
+    };
+    return { metrics: new RaftMetrics(all), sumOf };
+  };
+  const entry = { index: 1, term: 1, type: 0, data: new Uint8Array(10) } as const;
+
+  it("Raft's metrics time the pre-vote and the election separately", () => {
+    const { metrics, sumOf } = measuring();
+    metrics.onRole("preCandidate", undefined, 100);
+    metrics.onRole("candidate", undefined, 103);
+    metrics.onRole("leader", "a", 110);
+    assert.deepEqual(["candidate.preElectSelf", "candidate.electSelf"].map(sumOf), [3, 7]);
+  });
+
+  it("the metrics raft.wal count batches, entries, their bytes, and writes of the term", () => {
+    const { metrics, sumOf } = measuring();
+    metrics.onWritten({ entries: [entry, entry] }, 1, "leader");
+    metrics.onWritten({ entries: [], hardState: { term: 2 } as never }, 1, "follower");
+    const names = ["wal.log_appends", "wal.log_entries_written", "wal.log_entry_bytes_written", "wal.stable_sets"];
+    assert.deepEqual(names.map(sumOf), [1, 2, 20, 1]);
+  });
+
+  it("the metric raft.thread.fsm.saturation is the share of the time that was spent on applying entries", () => {
+    const { metrics, sumOf } = measuring();
+    metrics.onApplied([entry], 0, 100, "leader");
+    metrics.onApplied([entry], 850, 1000, "leader");
+    assert.equal(sumOf("thread.fsm.saturation"), 0.25);
   });
 });

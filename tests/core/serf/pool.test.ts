@@ -221,7 +221,7 @@ describe("a gossip pool", () => {
     await world.pass(20_000);
     const counted = () =>
       ["memberlist.degraded.probe", "memberlist.degraded.timeout", "serf.member.flap"].map(
-        (name) => metrics.told.get(`Counters ${name} `) as number,
+        (name) => metrics.told.get(`Counters ${name} network`) as number,
       ) as [number, number, number];
     assert.deepEqual(counted(), [0, 0, 0]);
     world.isolate("10.0.0.1");

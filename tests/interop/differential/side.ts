@@ -1,11 +1,13 @@
 /**
  * One of the two agents. It carries out steps, and writes the results as text that can be compared.
  */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { unreachable } from "../../../core/types/errors.ts";
 import { noAgentAdvice } from "../../../plugins/cli/api/api.ts";
 import { type RunningAgent, run } from "../../support/program.ts";
+import { commonSettings } from "../../support/since-1.8.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 import type { Act, Step } from "./steps.ts";
 import { exchange, parseReply, type Reply, request } from "./wire.ts";
@@ -236,6 +238,8 @@ function writeBody(body: string, { ignoring, compare }: Step): string {
   } catch {
     return body;
   }
+  const { DebugConfig } = Object(value);
+  if (DebugConfig !== undefined) value = { ...Object(value), DebugConfig: commonSettings(DebugConfig) };
   for (const path of ignoring) value = without(value, path.split("."));
   if (compare === "shape") value = shapeOf(value);
   if (compare === "unordered") value = sorted(value);

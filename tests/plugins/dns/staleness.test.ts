@@ -175,7 +175,7 @@ describe("the source of DNS answers", () => {
       on.clock.skip(duration);
       await reply;
     }
-    assert.deepEqual(on.telemetry.sums, { "dns.domain_query node-a": 3, "dns.ptr_query node-a": 4 });
+    assert.deepEqual(on.telemetry.sums, { "dns.domain_query node-a": 3, "dns.ptr_query node-a": 4, "dns.query node-a": 7 });
   });
 });
 

@@ -1,8 +1,9 @@
+import type { ProcessUsage } from "../../../core/ports/host.ts";
 import { noMetrics, type ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
-import { RouteMetrics, routeMetricName } from "../../../plugins/http/request-metrics.ts";
+import { RouteMetrics } from "../../../plugins/http/request-metrics.ts";
 import { metricsJson, streamMetrics } from "../../../plugins/http/routes/metrics.ts";
-import { prometheusText } from "../../../plugins/http/routes/prometheus.ts";
+import { processMetricsText, prometheusText } from "../../../plugins/http/routes/prometheus.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -99,15 +100,18 @@ consul_vm_raft_last_index 2.0248304e+07
   });
 });
 
-describe("HTTP request metrics", () => {
-  it("routeMetricName turns a route into a metric name, with _ for a trailing path parameter", () => {
-    assert.deepEqual(["/v1/kv/", "/v1/agent/health/service/name/", "/v1/txn"].map(routeMetricName), [
-      "v1.kv._",
-      "v1.agent.health.service.name._",
-      "v1.txn",
+describe("processMetricsText", () => {
+  it("processMetricsText leaves out what the system does not tell, and writes a missing limit as 2^64", () => {
+    const usage = { cpuSeconds: 1.5, startedAt: 1_800_000_000_250, virtualBytesMax: Number.POSITIVE_INFINITY };
+    assert.deepEqual(processMetricsText(usage as ProcessUsage).match(/^process_.*/gm), [
+      "process_cpu_seconds_total 1.5",
+      "process_start_time_seconds 1.80000000025e+09",
+      "process_virtual_memory_max_bytes 1.8446744073709552e+19",
     ]);
   });
+});
 
+describe("HTTP request metrics", () => {
   it("RouteMetrics counts catalog requests, successes and errors under the names of Consul 1.8.7", () => {
     const metrics = new CountedMetrics();
     for (const path of ["/v1/catalog/connect/", "/v1/catalog/service/", "/v1/catalog/nodes"]) {
@@ -125,16 +129,16 @@ describe("HTTP request metrics", () => {
     });
   });
 
-  it("RouteMetrics creates no metric for an unknown HTTP method", () => {
-    const requests: string[] = [];
-    const sample: typeof noMetrics.sample = (name) => {
-      requests.push(name);
+  it("RouteMetrics labels api.http with the method and the route, and ignores unknown methods", () => {
+    const requests: unknown[] = [];
+    const sample: typeof noMetrics.sample = (name, labels) => {
+      requests.push([name, labels]);
       return noMetrics.sample(name);
     };
     const metrics = { ...noMetrics, sample };
     const route = new RouteMetrics(metrics, "/v1/kv/", "n1");
     for (const method of ["GET", "BREW", "GET", "x".repeat(100)]) route.onResponse(method, 200, 0, 1);
-    assert.deepEqual(requests, ["http.GET.v1.kv._"]);
+    assert.deepEqual(requests, [["api.http", { method: "GET", path: "v1_kv_" }]]);
   });
 });
 

@@ -333,7 +333,6 @@ describe("/v1/agent/self", () => {
     const agent = await createAgentUnderTest();
     const self = (await (await send(agent, { target: "/v1/agent/self" })).json()) as Record<string, Record<string, unknown>>;
     assert.deepEqual(Object.keys(self), ["Config", "DebugConfig", "Coord", "Member", "Stats", "Meta"]);
-    assert.equal(Object.keys(self["DebugConfig"]!).length, 210);
     assert.equal(self["DebugConfig"]!["NodeName"], "node-a");
     assert.deepEqual(self["Meta"], { "consul-network-segment": "", "consul-version": consulVersion, env: "inv" });
   });

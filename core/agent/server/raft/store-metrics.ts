@@ -1,13 +1,11 @@
-/**
- * Measures the requests that a server answers and the entries that it applies, under the names of
- * Consul 1.8.
- */
+/** Measures the requests that a server answers and the entries that it applies. */
+import type { AclTable } from "../../../catalog/model/acl-records.ts";
 import type { Command, KvOp } from "../../../catalog/model/commands.ts";
 import type { QueryKind, QueryOf } from "../../../catalog/model/queries.ts";
 import type { CacheBudget } from "../../../limits/cache-budget.ts";
 import { LruCache } from "../../../limits/lru-cache.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Counter, Metrics, Sample } from "../../../ports/telemetry.ts";
+import { bothSamples, type Counter, type Metrics, type Sample } from "../../../ports/telemetry.ts";
 import type { Millis } from "../../../types/ids.ts";
 
 /** How many services, with their tags, have their own counters. */
@@ -16,6 +14,8 @@ const servicesMax = 512;
 const nameLengthMax = 256;
 
 type CommandKind = Command["kind"];
+
+type ByOperation = Readonly<Record<"aclPut" | "aclDelete", Sample>>;
 
 type CountServiceQuery = (service: string, tag: string | undefined, found: boolean | undefined) => void;
 
@@ -26,12 +26,23 @@ export class RequestAndApplyMetrics {
   readonly #txnRead: Sample;
   readonly #requests: Partial<Record<CommandKind, Sample>>;
   readonly #applied: Partial<Record<CommandKind, Sample>>;
+  readonly #aclRequests: Readonly<Record<AclTable, ByOperation>>;
+  readonly #aclApplied: Readonly<Record<AclTable, ByOperation>>;
+  readonly #intentions: Readonly<Record<"create" | "update" | "upsert" | "copy", Sample>>;
   readonly #kv: Readonly<Record<KvOp["op"], Sample>>;
   readonly #services: Readonly<Record<"catalog" | "health", Record<"service" | "connect", CountServiceQuery>>>;
 
   constructor(metrics: Metrics, budget?: CacheBudget) {
     const sample = (name: string): Sample => metrics.sample(name);
     const fsm = (name: string, op: string): Sample => metrics.sample(`fsm.${name}`, { op });
+    // Consul also has these with its prefix twice, and older dashboards use that name.
+    const fsmTwice = (name: string, op: string): Sample =>
+      bothSamples(metrics.sample(`fsm.${name}`, { op }), metrics.sample(`consul.fsm.${name}`, { op }));
+    const aclWrite = sample("acl.apply");
+    const aclRequests = (record: string): ByOperation => ({
+      aclPut: bothSamples(aclWrite, metrics.sample(`acl.${record}.upsert`)),
+      aclDelete: bothSamples(aclWrite, metrics.sample(`acl.${record}.delete`)),
+    });
     const counters = () => new LruCache<string, Counter>(servicesMax, { budget, entryBytes: 1024, a1inMax: 128 });
     const services = (prefix: string): CountServiceQuery => {
       const [all, missing, tagged] = [counters(), counters(), counters()];
@@ -66,6 +77,31 @@ export class RequestAndApplyMetrics {
       coordinates: sample("fsm.coordinate.batch-update"),
       autopilot: sample("fsm.autopilot"),
       tombstonesReap: fsm("tombstone", "reap"),
+      aclBootstrap: fsm("acl.token", "bootstrap"),
+      caCreate: fsmTwice("ca", "set-roots-config"),
+      caReplace: fsmTwice("ca", "set-roots-config"),
+      intentionDelete: fsmTwice("intention", "delete"),
+      intentionDeleteBetween: fsmTwice("intention", "delete"),
+    };
+    this.#aclRequests = {
+      tokens: aclRequests("token"),
+      policies: aclRequests("policy"),
+      roles: aclRequests("role"),
+      authMethods: aclRequests("authmethod"),
+      bindingRules: aclRequests("bindingrule"),
+    };
+    this.#aclApplied = {
+      tokens: { aclPut: fsm("acl.token", "upsert"), aclDelete: fsm("acl.token", "delete") },
+      policies: { aclPut: fsm("acl.policy", "upsert"), aclDelete: fsm("acl.policy", "delete") },
+      roles: { aclPut: fsm("acl.role", "upsert"), aclDelete: fsm("acl.role", "delete") },
+      authMethods: { aclPut: fsm("acl.authmethod", "upsert"), aclDelete: fsm("acl.authmethod", "delete") },
+      bindingRules: { aclPut: fsm("acl.bindingrule", "upsert"), aclDelete: fsm("acl.bindingrule", "delete") },
+    };
+    this.#intentions = {
+      create: fsmTwice("intention", "create"),
+      update: fsmTwice("intention", "update"),
+      upsert: fsmTwice("intention", "upsert"),
+      copy: fsmTwice("intention", "upsert"),
     };
     this.#kv = {
       set: fsm("kvs", "set"),
@@ -83,13 +119,21 @@ export class RequestAndApplyMetrics {
   }
 
   /** A client's write, from its arrival at the leader to its result. */
-  onRequest(kind: Command["kind"], begun: Millis, now: Millis): void {
-    this.#requests[kind]?.observe(now - begun, now);
+  onRequest(command: Command, begun: Millis, now: Millis): void {
+    const isAcl = command.kind === "aclPut" || command.kind === "aclDelete";
+    const sample = isAcl ? this.#aclRequests[command.table][command.kind] : this.#requests[command.kind];
+    sample?.observe(now - begun, now);
   }
 
   onApplied(command: Command, begun: Millis, now: Millis): void {
-    const sample = command.kind === "kv" ? this.#kv[command.op.op] : this.#applied[command.kind];
-    sample?.observe(now - begun, now);
+    this.#appliedSampleOf(command)?.observe(now - begun, now);
+  }
+
+  #appliedSampleOf(command: Command): Sample | undefined {
+    if (command.kind === "kv") return this.#kv[command.op.op];
+    if (command.kind === "aclPut" || command.kind === "aclDelete") return this.#aclApplied[command.table][command.kind];
+    if (command.kind === "intentionPut") return this.#intentions[command.mode];
+    return this.#applied[command.kind];
   }
 
   /** Records a client's read. `found` is undefined if the result is not known. */

@@ -64,6 +64,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
     query: { dc: undefined, existing: "true" },
   });
   const own = certificateExpiries(metrics, debug?.AutoEncryptTLS === true);
+  const files = debug?.TLS?.InternalRPC ?? debug;
   const time = now.value;
   const all = [...own, ...activeRootExpiry(roots.data, time)];
   return (
@@ -81,7 +82,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
             </span>
           </li>
         ))}
-        {own.length === 0 && <li class="dim">{debug?.CertFile || debug?.CAFile ? t.notReported : t.noCertificate}</li>}
+        {own.length === 0 && <li class="dim">{files?.CertFile || files?.CAFile ? t.notReported : t.noCertificate}</li>}
       </ul>
     </Card>
   );

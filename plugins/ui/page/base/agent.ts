@@ -19,10 +19,10 @@ interface Self {
   };
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly Member?: { readonly Addr: string; readonly Port: number };
-  readonly DebugConfig?: {
+  /** Consul 1.8 and Proconsul 1.0.0-rc.2 have the files at the top, instead of under `TLS`. */
+  readonly DebugConfig?: TlsFiles & {
+    readonly TLS?: { readonly InternalRPC?: TlsFiles };
     readonly AutoEncryptTLS?: boolean;
-    readonly CAFile?: string;
-    readonly CertFile?: string;
     readonly ConnectEnabled?: boolean;
     readonly PrimaryDatacenter?: string;
     readonly DNSDomain?: string;
@@ -30,6 +30,11 @@ interface Self {
     readonly ReconnectTimeoutLAN?: string;
     readonly ACLsEnabled?: boolean;
   };
+}
+
+interface TlsFiles {
+  readonly CAFile?: string;
+  readonly CertFile?: string;
 }
 
 const product = "Proconsul ";

@@ -10,6 +10,7 @@ import {
   singleTurnAclRulesLengthMax,
   tokenRulesCharactersMax,
 } from "../../../../core/limits/work-limits.ts";
+import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { noLeader } from "../../../../core/types/errors.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
@@ -45,6 +46,7 @@ function serverWith(more: Partial<AclConfig>) {
     catalog,
     crypto,
     store,
+    metrics: noMetrics,
     config: { datacenter: "dc1", acl },
     fetch: async () => grantsWith([]),
   });
