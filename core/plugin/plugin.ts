@@ -142,6 +142,9 @@ export type AuditSink = (event: AuditEvent) => Promise<void>;
 /** The agent calls each sink after every write and every denied request. */
 export const auditSinks: ExtensionPoint<AuditSink> = { name: "audit-sinks" };
 
+/** Adds a function that the agent calls once a second, to update gauges. It must not throw. */
+export const gaugeEmitters: ExtensionPoint<() => void> = { name: "gauge-emitters" };
+
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };
 

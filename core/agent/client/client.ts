@@ -25,6 +25,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { Members } from "../members/members.ts";
@@ -94,7 +95,7 @@ export class Client implements Role {
     const outageCause = () => servers.connectionFailures()[0]?.error;
     const resolverOptions = { ...runtime, config, fetch, checkServers, outageCause, cacheBudget };
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver(resolverOptions), options.denials)
+      ? aclFromResolver(new MeasuredResolver(new RemoteResolver(resolverOptions), runtime), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

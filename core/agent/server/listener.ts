@@ -29,6 +29,7 @@ import { AgentError } from "../../types/errors.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import { RpcRequestObserver } from "../requests/rpc.ts";
+import type { ServerCallMetrics } from "./call-metrics.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
@@ -49,6 +50,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
   readonly requests: RequestsApi;
+  readonly callMetrics: ServerCallMetrics;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -91,7 +93,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     warnings: options.warnings,
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: withRequestLimits(options.requestLimiter, [
+    handlers: withLimitsAndMetrics(options, [
       ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
@@ -116,14 +118,17 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
 }
 
 /** As in Consul, a call for another datacenter counts here, and again at the server there. */
-function withRequestLimits(limiter: RequestLimiter, handlers: readonly NamedHandler[]): ReadonlyMap<string, RpcHandler> {
+function withLimitsAndMetrics(
+  { requestLimiter, callMetrics }: ListenerOptions,
+  handlers: readonly NamedHandler[],
+): ReadonlyMap<string, RpcHandler> {
   const limited = (handler: RpcHandler): RpcHandler => {
     return (args, call) => {
-      limiter.admitMethod(call.method, call.from.host);
+      requestLimiter.admitMethod(call.method, call.from.host);
       return handler(args, call);
     };
   };
-  return new Map(handlers.map(([method, handler]) => [method, limited(handler)]));
+  return new Map(handlers.map(([method, handler]) => [method, limited(callMetrics.measuredHandler(handler))]));
 }
 
 function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: ListenerOptions): SnapshotApi {

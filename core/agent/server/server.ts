@@ -88,11 +88,12 @@ class Server implements Role {
     this.#emitServiceGauges = createServiceGaugeEmitter(clock, metrics, catalog);
     this.#datacenterWarnings = new WarningGroup(options.warnings);
     this.acl = acl;
-    this.store = aclStore ?? store;
+    const { callMetrics } = components;
+    this.store = callMetrics.measuredStore(aclStore ?? store);
     this.cluster = components.cluster;
     this.requestLimiter = requestLimiter;
     this.rpc = new ServerRpc(
-      { datacenter, acl, store: this.store, members, datacenters, requestLimiter },
+      { datacenter, acl, store: aclStore ?? store, members, datacenters, requestLimiter, callMetrics },
       components.endpoints.handlers,
     );
     this.server = {
@@ -185,7 +186,7 @@ class Server implements Role {
       catalog,
       store,
       lag,
-      aclStore: this.store,
+      aclStore: this.rpc.store,
       acl,
       resolver,
       peers,
@@ -194,6 +195,7 @@ class Server implements Role {
       handlers,
       requestLimiter: this.requestLimiter,
       requests: this.#options.requests,
+      callMetrics: this.#components.callMetrics,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });
