@@ -42,7 +42,7 @@ export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined })
         <section class="card">
           <Table
             label={t.tabs[kind]}
-            columns={columnsOf(kind).map((label) => ({ label }))}
+            columns={columnsOf(kind)}
             rows={rows}
             keyOf={({ record }) => keyOf(record)}
             cells={(row) => <Cells {...row} kind={kind} isOwn={keyOf(row.record) === ownId} />}
@@ -56,9 +56,17 @@ export function List({ kind, ownId }: { kind: Kind; ownId: string | undefined })
 /** Any UUID may be a secret. Its first eight digits are enough to find a record. */
 const uuidTail = /(?<=[\da-f]{8})(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
 
-function columnsOf(kind: Kind): readonly string[] {
-  if (kind === "tokens") return [t.description, t.permissionSources, t.accessor, t.expires];
-  return [t.name, { policies: t.datacenters, roles: t.permissionSources, "auth-methods": t.type }[kind], t.description];
+function columnsOf(kind: Kind) {
+  if (kind === "tokens")
+    return [
+      { label: t.description },
+      { label: t.permissionSources, class: "optional-2" },
+      // The accessor tells tokens with the same description apart, so it stays longest.
+      { label: t.accessor, class: "optional-3" },
+      { label: t.expires, class: "optional-1" },
+    ];
+  const summary = { policies: t.datacenters, roles: t.permissionSources, "auth-methods": t.type }[kind];
+  return [{ label: t.name }, { label: summary, class: "optional-2" }, { label: t.description, class: "optional-1" }];
 }
 
 function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf> & { kind: Kind; isOwn: boolean }) {
@@ -74,16 +82,16 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
           {record.Local && <span class="tag">{t.local}</span>}
         </span>
       </td>
-      <td class="max under dim">
+      <td class="max under dim optional-2">
         <div class="cut">{displayName(summary) || (kind === "policies" ? t.everywhere : "–")}</div>
       </td>
       {kind === "tokens" ? (
         <>
-          <td class="mono faint no-phone">{keyOf(record).slice(0, 8)}</td>
-          <td class="dim no-phone">{record.ExpirationTime ? <Time at={Date.parse(record.ExpirationTime)} /> : t.never}</td>
+          <td class="mono faint no-phone optional-3">{keyOf(record).slice(0, 8)}</td>
+          <td class="dim no-phone optional-1">{record.ExpirationTime ? <Time at={Date.parse(record.ExpirationTime)} /> : t.never}</td>
         </>
       ) : (
-        <td class="max dim no-phone">
+        <td class="max dim no-phone optional-1">
           <div class="cut">{displayName(record.Description ?? "")}</div>
         </td>
       )}

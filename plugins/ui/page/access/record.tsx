@@ -112,7 +112,7 @@ function Users({ kind, id }: { kind: keyof typeof parameters; id: string }) {
   return (
     <Card title={t.usedBy(tokens.length, roles?.length)}>
       {[...(roles ?? []), ...tokens].slice(0, usersMax).map((user) => (
-        <a key={keyOf(user)} class="link cut" href={recordHref(user.AccessorID ? "tokens" : "roles", user)}>
+        <a key={keyOf(user)} class="link whole" href={recordHref(user.AccessorID ? "tokens" : "roles", user)}>
           {titleOf(user)}
         </a>
       ))}

@@ -26,7 +26,7 @@ export function GrantsEditor({ record, change, hasRoles }: RecordEditorProps & {
         {sources.map(({ list, at, name, page }) => (
           <div key={list + at} class="row source">
             <span class="dim">{t.sources[list]}</span>
-            <span class="grow cut">
+            <span class="grow whole">
               {page ? (
                 <a class="link" href={page}>
                   {name}

@@ -46,10 +46,10 @@ export function HealthWithSince({ subject }: { subject: CatalogItem }) {
   );
 }
 
-export function StateCell({ subject }: { subject: CatalogItem }) {
-  if (subject.health === "ok") return <td class="fit no-phone faint">{healthLabels.ok}</td>;
+export function StateCell({ subject, class: look }: { subject: CatalogItem; class: string }) {
+  if (subject.health === "ok") return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
   return (
-    <td class="fit under">
+    <td class={`fit under ${look}`}>
       <HealthWithSince subject={subject} />
     </td>
   );

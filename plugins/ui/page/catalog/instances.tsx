@@ -42,34 +42,36 @@ export function InstanceTable({
   by: "service" | "node";
   past: RecentHistory | undefined;
 }) {
-  const labels = [t[by], t.address, t.tags, t.health, ...(past ? [t.lastDay] : []), t.actions];
   const cells = (instance: Instance) => (
     <>
       <NameCell subject={instance} text={by === "node" ? instance.node.name : instance.name} />
-      <td class="fit mono faint">
+      <td class="fit mono faint optional-3">
         <div class="cut brief">
           {by === "node" ? displayName(hostPortOf(instance)) : instance.record.Port ? `:${instance.record.Port}` : ""}
         </div>
       </td>
-      <td class="fit roomy">
+      <td class="fit no-phone optional-2">
         <InstanceLabels instance={instance} tagsMax={1} />
       </td>
-      <StateCell subject={instance} />
+      <StateCell subject={instance} class="optional-4" />
       {past && (
-        <td class="fit no-phone roomy">
+        <td class="fit no-phone optional-1">
           <HealthTimeline subject={instance} past={past} />
         </td>
       )}
-      <td class="fit no-phone">
+      <td class="fit no-phone optional-5">
         <InstanceButtons instance={instance} />
       </td>
     </>
   );
-  const columns = labels.map((label) => ({
-    label,
-    unseen: true,
-    class: label === t.lastDay || label === t.tags ? "flat roomy" : "flat",
-  }));
+  const columns = [
+    { label: t[by], class: "flat" },
+    { label: t.address, class: "flat optional-3" },
+    { label: t.tags, class: "flat optional-2" },
+    { label: t.health, class: "flat optional-4" },
+    ...(past ? [{ label: t.lastDay, class: "flat optional-1" }] : []),
+    { label: t.actions, class: "flat optional-5" },
+  ].map((column) => ({ ...column, unseen: true }));
   return (
     <Table label={t.instances} columns={columns} rows={instances} keyOf={({ key }) => key} cells={cells} commands={commandsOf} />
   );

@@ -12,7 +12,7 @@ import { useStateSince } from "../catalog/history.ts";
 import { type CoordinateRow, coordinateOf, reconnectTimeout, useMembers } from "../catalog/members.ts";
 import { type Node, serfCheckId } from "../catalog/model.ts";
 import { removeCommand } from "../catalog/repairs.tsx";
-import { Button, CommandButton, CopyableLine, type Health, HealthIcon } from "../parts/parts.ts";
+import { Button, CommandButton, CopyableLine, FittedTable, type Health, HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
 const lostShownMax = 5;
@@ -50,7 +50,7 @@ function LostMember({ node }: { node: Node }) {
     <div class="pad absent">
       <div class="row">
         <HealthIcon health="crit" spoken />
-        <a class="grow cut" href={href(["nodes", node.name])}>
+        <a class="grow whole" href={href(["nodes", node.name])}>
           <b>{displayName(node.name)}</b>
         </a>
         <CommandButton class="tiny" command={removeCommand([node])}>
@@ -88,7 +88,7 @@ export function Datacenters() {
   };
   return (
     <Card title={t.datacenters}>
-      <table aria-label={t.datacenters}>
+      <FittedTable aria-label={t.datacenters}>
         <tbody>
           {names.map((name) => (
             <tr key={name}>
@@ -98,11 +98,11 @@ export function Datacenters() {
                   <span class="mono cut">{displayName(name)}</span>
                 </a>
               </td>
-              <td class="num fit dim">{name === datacenter.value ? t.here : roundTrip(name)}</td>
+              <td class="num fit dim optional-1">{name === datacenter.value ? t.here : roundTrip(name)}</td>
             </tr>
           ))}
         </tbody>
-      </table>
+      </FittedTable>
     </Card>
   );
 }

@@ -23,9 +23,15 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
   ];
   const columns = [
-    ...[t.server, t.role, t.suffrage, t.position].map((label) => ({ label })),
-    ...[t.behind, t.contact, t.term].map((label) => ({ label, class: "num" })),
-    ...[t.stable, t.version].map((label) => ({ label })),
+    { label: t.server },
+    { label: t.role },
+    { label: t.suffrage, class: "optional-5" },
+    { label: t.position, class: "optional-1" },
+    { label: t.behind, class: "num optional-4" },
+    { label: t.contact, class: "num optional-3" },
+    { label: t.term, class: "num optional-1" },
+    { label: t.stable, class: "optional-2" },
+    { label: t.version, class: "optional-2" },
     { label: t.actions, unseen: true },
   ];
   const cells = (server: PeerWithHealth) => (
@@ -46,9 +52,9 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
           <span class="dim">{server.state === "failed" ? t.lost : leader ? t.follower : "—"}</span>
         )}
       </td>
-      <td class="fit dim">{server.Voter ? t.voter : t.nonVoter}</td>
+      <td class="fit dim optional-5">{server.Voter ? t.voter : t.nonVoter}</td>
       <Progress server={server} leaderIndex={leader?.report?.LastIndex ?? 0} />
-      <td class="fit no-phone faint">{displayName(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
+      <td class="fit no-phone faint optional-2">{displayName(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
       <td class="fit num no-phone">
         {server.Leader ? (
           <CommandButton class="tiny" command={toAny} icon={undefined}>
@@ -73,7 +79,7 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: PeerWit
     return (
       <>
         {/* One wide cell would stay wide when a narrow window hides columns. */}
-        {["", "num", "num", "num", ""].map((look, column) => (
+        {["optional-1", "num optional-4", "num optional-3", "num optional-1", "optional-2"].map((look, column) => (
           <td key={column} class={`fit no-phone faint ${look}`}>
             —
           </td>
@@ -85,13 +91,13 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: PeerWit
   const stableSince = Date.parse(report.StableSince);
   return (
     <>
-      <td class="fit no-phone">
+      <td class="fit no-phone optional-1">
         <span class="mono dim">{formatCount(report.LastIndex)}</span>
       </td>
-      <td class="fit num no-phone">{behind > 0 ? t.entries(behind) : 0}</td>
-      <td class="fit num no-phone">{Leader || silence < 0 ? "—" : `${formatCount(Math.round(silence))} ms`}</td>
-      <td class="fit num no-phone">{report.LastTerm}</td>
-      <td class="fit no-phone dim">{report.Healthy && stableSince > 0 ? <Time at={stableSince} /> : "—"}</td>
+      <td class="fit num no-phone optional-4">{behind > 0 ? t.entries(behind) : 0}</td>
+      <td class="fit num no-phone optional-3">{Leader || silence < 0 ? "—" : `${formatCount(Math.round(silence))} ms`}</td>
+      <td class="fit num no-phone optional-1">{report.LastTerm}</td>
+      <td class="fit no-phone dim optional-2">{report.Healthy && stableSince > 0 ? <Time at={stableSince} /> : "—"}</td>
     </>
   );
 }

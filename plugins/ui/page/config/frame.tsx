@@ -39,6 +39,8 @@ export interface Row {
   readonly texts: readonly [string, string, string];
 }
 
+const columnClasses = ["", "optional-2", "optional-1"];
+
 /** `partial` is true if the token may not read all. */
 export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; partial: boolean }) {
   const search = route.value.query.get("q") ?? "";
@@ -52,10 +54,10 @@ export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; p
           <span class="cut">{displayName(texts[0])}</span>
         </a>
       </td>
-      <td class="max under dim">
+      <td class="max under dim optional-2">
         <div class="cut">{displayName(texts[1])}</div>
       </td>
-      <td class="max no-phone dim">
+      <td class="max no-phone dim optional-1">
         <div class="cut">{displayName(texts[2])}</div>
       </td>
     </>
@@ -71,7 +73,7 @@ export function List({ tab, rows, partial }: { tab: Tab; rows: readonly Row[]; p
         <section class="card">
           <Table
             label={t.tabs[tab]}
-            columns={t.columns[tab].map((label) => ({ label }))}
+            columns={t.columns[tab].map((label, at) => ({ label, class: columnClasses[at] ?? "" }))}
             rows={found}
             keyOf={({ address }) => address}
             cells={cells}

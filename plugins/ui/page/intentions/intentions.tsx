@@ -102,8 +102,8 @@ function List({ all }: { all: readonly Intention[] }) {
     { label: t.source },
     { label: t.destination },
     { label: t.action },
-    { label: t.description, class: "roomy" },
-    { label: t.precedence, class: "num" },
+    { label: t.description, class: "optional-1" },
+    { label: t.precedence, class: "num optional-2" },
   ];
   return (
     <>
@@ -137,18 +137,18 @@ function cells(one: Intention) {
         </a>
       </td>
       <td class="max under">
-        <span class="row">
+        <span class="name">
           <Icon name="arrow" />
-          <span class="cut medium">{intentionEndText(one.DestinationName)}</span>
+          <span class="cut">{intentionEndText(one.DestinationName)}</span>
         </span>
       </td>
       <td class="fit">
         <IntentionActionBadge effect={effectOf(one)} />
       </td>
-      <td class="max dim roomy described">
+      <td class="max dim no-phone described optional-1">
         <div class="cut">{displayName(one.Description ?? "")}</div>
       </td>
-      <td class="fit num dim no-phone">{one.Precedence}</td>
+      <td class="fit num dim no-phone optional-2">{one.Precedence}</td>
     </>
   );
 }

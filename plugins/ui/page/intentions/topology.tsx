@@ -48,7 +48,7 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
           <Icon name="arrow" />
           <b class="card pad state">
             <HealthIcon health={service.health} />
-            <span class="cut">{displayName(name)}</span>
+            <span class="whole">{displayName(name)}</span>
           </b>
           <Icon name="arrow" />
         </div>
@@ -127,7 +127,7 @@ function Local({ neighbour: { name, inferred }, service }: { neighbour: Upstream
   return (
     <div class="row wrap">
       <HealthIcon health={service?.health ?? "lost"} spoken />
-      <a class="cut medium" href={href(["services", name, "topology"])}>
+      <a class="whole medium" href={href(["services", name, "topology"])}>
         {displayName(name)}
       </a>
       {inferred && <span class="tag">{t.inferred}</span>}
@@ -147,11 +147,11 @@ function Elsewhere({ name, remote }: { name: string; remote: NonNullable<Upstrea
       <div class="row">
         <HealthIcon health="lost" spoken />
         {address ? (
-          <a class="cut medium" href={address}>
+          <a class="whole medium" href={address}>
             {displayName(name)}
           </a>
         ) : (
-          <span class="cut medium">{displayName(name)}</span>
+          <span class="whole medium">{displayName(name)}</span>
         )}
       </div>
       <p class="small dim">{t.elsewhere[remote.kind](displayName(remote.name))}</p>

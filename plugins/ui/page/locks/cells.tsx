@@ -22,10 +22,10 @@ export function KeyCell({ claim }: { claim: Claim }) {
 export function TimeCells({ claim: { session }, since }: { claim: Claim; since: string | undefined }) {
   return (
     <>
-      <td class="fit dim no-phone">
+      <td class="fit dim no-phone optional-2">
         {since && <Time at={Date.parse(since)}>{t.held(durationText(now.value - Date.parse(since)))}</Time>}
       </td>
-      <td class="fit faint no-phone">{session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}</td>
+      <td class="fit faint no-phone optional-1">{session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}</td>
     </>
   );
 }

@@ -1,5 +1,6 @@
 import { formatCount } from "../base/messages.ts";
 import { href } from "../base/router.ts";
+import { FittedTable } from "../parts/parts.ts";
 import { KeyCell, ReleaseButton, TimeCells } from "./cells.tsx";
 import { t } from "./messages.ts";
 import { useClaims } from "./use-claims.ts";
@@ -22,7 +23,7 @@ export function NodeLocksCard({ node }: { node: string }) {
           </a>
         )}
       </header>
-      <table>
+      <FittedTable>
         <tbody>
           {held.slice(0, rowsMax).map((claim) => (
             <tr key={claim.entry?.Key}>
@@ -34,7 +35,7 @@ export function NodeLocksCard({ node }: { node: string }) {
             </tr>
           ))}
         </tbody>
-      </table>
+      </FittedTable>
     </section>
   );
 }

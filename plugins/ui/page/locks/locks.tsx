@@ -29,6 +29,8 @@ import { useClaims } from "./use-claims.ts";
 
 const rule = 'session_prefix "" { policy = "read" }';
 
+const columnClasses = ["", "", "optional-2", "optional-1"];
+
 export function Page() {
   const { claims, since, sessions, keysError } = useClaims();
   const count = (...kinds: Claim["kind"][]) => claims?.filter(({ kind }) => kinds.includes(kind)).length ?? 0;
@@ -69,7 +71,7 @@ function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Cl
         <section class="card">
           <Table
             label={t.title}
-            columns={[...t.columns.map((label) => ({ label })), { label: t.actions, unseen: true }]}
+            columns={[...t.columns.map((label, at) => ({ label, class: columnClasses[at] ?? "" })), { label: t.actions, unseen: true }]}
             rows={rows}
             keyOf={({ session, path }) => session.ID + path}
             cells={(claim) => <Cells claim={claim} since={since(claim)} />}
@@ -87,11 +89,13 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
     <>
       <KeyCell claim={claim} />
       <td class="max under">
-        <div class="cut" title={session.ID}>
-          {sessionName(session)} ·{" "}
-          <a class="link" href={href(["nodes", session.Node])}>
-            {displayName(session.Node)}
-          </a>
+        <div class="name plain" title={session.ID}>
+          <span class="cut">
+            {sessionName(session)} ·{" "}
+            <a class="link" href={href(["nodes", session.Node])}>
+              {displayName(session.Node)}
+            </a>
+          </span>
         </div>
       </td>
       <TimeCells claim={claim} since={since} />

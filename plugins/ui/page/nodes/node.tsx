@@ -125,7 +125,7 @@ function MachineCheck({ node, check }: { node: Node; check: Check }) {
       <div class="row">
         <span class={`state grow ${health}`}>
           <HealthIcon health={health} spoken />
-          <span class="cut">{check.CheckID === serfCheckId ? t.gossip : displayName(check.Name)}</span>
+          <span class="whole">{check.CheckID === serfCheckId ? t.gossip : displayName(check.Name)}</span>
         </span>
         {health !== "ok" && <CommandButton class="tiny icon" command={runCheckCommand(node, check)} />}
       </div>

@@ -38,13 +38,13 @@ export function Page() {
 
 const columns = () => [
   { label: common.node, sort: "name" },
-  { label: common.health, sort: "health" },
-  { label: common.address },
-  { label: t.role, class: "roomy" },
-  { label: common.title.service, sort: "instances", class: "num roomy" },
-  { label: t.checks, sort: "checks", class: "num roomy" },
-  { label: t.fromHere, class: "roomy" },
-  { label: t.version, class: "roomy" },
+  { label: common.health, sort: "health", class: "optional-5" },
+  { label: common.address, class: "optional-4" },
+  { label: t.role, class: "optional-3" },
+  { label: common.title.service, sort: "instances", class: "num optional-3" },
+  { label: t.checks, sort: "checks", class: "num optional-2" },
+  { label: t.fromHere, class: "optional-1" },
+  { label: t.version, class: "optional-2" },
   { label: common.actions, unseen: true },
 ];
 
@@ -60,22 +60,22 @@ function Nodes({ catalog }: { catalog: Catalog }) {
     return (
       <>
         <NameCell subject={node} leads={node === leader} />
-        <StateCell subject={node} />
-        <td class="fit mono dim">
+        <StateCell subject={node} class="optional-5" />
+        <td class="fit mono dim optional-4">
           <div class="cut brief">{displayName(node.record.Address)}</div>
         </td>
-        <td class="fit roomy">
+        <td class="fit no-phone optional-3">
           <Role role={roleOf(node, leader)} />
         </td>
-        <td class="fit num roomy">{formatCount(node.instances.length)}</td>
-        <td class="fit num roomy">
+        <td class="fit num no-phone optional-3">{formatCount(node.instances.length)}</td>
+        <td class="fit num no-phone optional-2">
           {passing < node.checks.length && `${formatCount(passing)} / `}
           {formatCount(node.checks.length)}
         </td>
-        <td class="fit roomy faint">
+        <td class="fit no-phone faint optional-1">
           {lost ? t.noResponse : node.name === here ? t.thisAgent : <RoundTrip millis={roundTrip(node)} />}
         </td>
-        <td class="fit roomy faint">
+        <td class="fit no-phone faint optional-2">
           <Version own={versionOf(node)} leaders={versionOf(leader)} />
         </td>
         <td class="fit no-phone num">

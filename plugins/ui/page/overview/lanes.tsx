@@ -84,7 +84,9 @@ function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: Time
     <>
       <a class="lab" href={subject ? href([`${kind}s`, name]) : href(["events"], { about: name })}>
         <HealthIcon health={health} spoken />
-        <span class="cut">{displayName(name)}</span>
+        <span class="cut" title={displayName(name)}>
+          {displayName(name)}
+        </span>
       </a>
       <div class="lane">
         {periods.slice(-barsMax).map(({ from, to, health }) => (

@@ -190,7 +190,7 @@ function Tiles({ services }: { services: readonly Service[] }) {
       <div class="tiles" ref={grid} onPointerLeave={sortAnew}>
         {rows.map((service) => (
           <a key={service.name} class={`tile ${service.health}`} href={hrefOf(service)}>
-            <span class="cut" title={displayName(service.name)}>
+            <span class="clamped" title={displayName(service.name)}>
               {displayName(service.name)}
             </span>
             <span class="row wrap">

@@ -120,7 +120,7 @@ function Item({ problem }: { problem: Problem }) {
       <HealthIcon health={health} spoken />
       <div class="what">
         <div class="who">
-          <a class="cut" href={hrefOf(subject)}>
+          <a class="whole" href={hrefOf(subject)}>
             {displayName(subject.name)}
           </a>
           <span class={`word ${health}`}>{stateOf(problem)}</span>

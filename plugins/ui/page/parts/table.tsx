@@ -5,11 +5,13 @@ import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { type Command, useRowCommands } from "../base/commands.ts";
 import { useKeys } from "../base/keyboard.ts";
 import { route, saveHistoryState, setQuery } from "../base/router.ts";
+import { FittedTable } from "./fitted-table.tsx";
 import { t } from "./messages.ts";
 import { isHoveredOrFocused, useStableOrder } from "./steady.ts";
 
 export interface Column {
   readonly label: string;
+  /** For example "num", or "optional-1" for a column that {@link FittedTable} may hide. */
   readonly class?: string;
   readonly span?: number;
   /** A click on the head sets the address's `sort` to this name, or to "-name". The page sorts. */
@@ -49,7 +51,7 @@ export function Table<Row>(props: TableProps<Row>) {
           {t.moved(moved)}
         </button>
       )}
-      <table aria-label={props.label} aria-rowcount={rows.length + 1} class={rows.length > rowsMax ? "virtual" : ""}>
+      <FittedTable aria-label={props.label} aria-rowcount={rows.length + 1} class={rows.length > rowsMax ? "virtual" : ""}>
         <thead>
           <tr>
             {props.columns.map((column) => (
@@ -75,7 +77,7 @@ export function Table<Row>(props: TableProps<Row>) {
           })}
           {gap(rows.length - end)}
         </tbody>
-      </table>
+      </FittedTable>
     </div>
   );
 }

@@ -33,7 +33,7 @@ export function CheckCard(props: { check: Check; instance: Instance; polls: bool
   const title = (
     <>
       <HealthIcon health={health} spoken />
-      <h2 class="h3 cut">{displayName(check.Name)}</h2>
+      <h2 class="h3 whole">{displayName(check.Name)}</h2>
       {hasPluginType && <span class="tag">{check.Type}</span>}
       {ofSidecar && <span class="tag">{common.sidecar}</span>}
     </>

@@ -104,7 +104,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
       <div class="top">
         <HealthIcon health={health} spoken />
         <div class="which">
-          <a class="cut" href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
+          <a href={hrefOf(instance)} aria-expanded={open} onClick={toggle}>
             <b>{displayName(node.name)}</b> <span class="faint mono no-phone">{displayName(hostPortOf(instance))}</span>
           </a>
           <InstanceLabels instance={instance} />

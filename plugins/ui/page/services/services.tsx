@@ -49,18 +49,18 @@ function Services({ catalog }: { catalog: Catalog }) {
   useCommands(isLocalDatacenter.value ? [register] : []);
   const columns = [
     { label: common.service, sort: "name" },
-    { label: common.health, sort: "health" },
-    { label: common.instances, sort: "instances", span: 2 },
-    ...(past ? [{ label: common.lastDay, class: "roomy" }] : []),
-    { label: common.tags, class: "roomy" },
+    { label: common.health, sort: "health", class: "optional-4" },
+    { label: common.instances, sort: "instances", span: 2, class: "optional-3" },
+    ...(past ? [{ label: common.lastDay, class: "optional-2" }] : []),
+    { label: common.tags, class: "optional-1" },
   ];
   const cells = (service: Service) => {
     const [inDns, all] = [service.instances.filter(isInDns).length, service.instances.length];
     return (
       <>
         <NameCell subject={service} />
-        <StateCell subject={service} />
-        <td class="fit num no-phone dim count">
+        <StateCell subject={service} class="optional-4" />
+        <td class="fit num no-phone dim count optional-3">
           {inDns < all && (
             <>
               <b class="medium">{formatCount(inDns)}</b> /{" "}
@@ -68,15 +68,15 @@ function Services({ catalog }: { catalog: Catalog }) {
           )}
           {formatCount(all)}
         </td>
-        <td class="fit">
+        <td class="fit optional-3">
           <InstanceDots service={service} />
         </td>
         {past && (
-          <td class="fit roomy">
+          <td class="fit no-phone optional-2">
             <HealthTimeline subject={service} past={past} />
           </td>
         )}
-        <td class="roomy tags">
+        <td class="max tags no-phone optional-1">
           <Tags tags={service.tags} />
         </td>
       </>

@@ -5,7 +5,7 @@ import { settings, signOut } from "../base/settings.ts";
 import { minute } from "../base/time.ts";
 import { readBounded } from "../kv/store/bounded.ts";
 import { callWorker } from "../kv/worker/client.ts";
-import { Button, Icon } from "../parts/parts.ts";
+import { Button, FittedTable, Icon } from "../parts/parts.ts";
 import { type Permission, permissionsMax, useMissingPermissions } from "../sign-in/access.ts";
 import { t } from "./messages.ts";
 
@@ -60,13 +60,13 @@ function Permissions() {
   if (!lacking) return null;
   return (
     <section class="card">
-      <table>
+      <FittedTable>
         <tbody>
           {actions.map((action) => (
             <Action key={action} action={action} lacking={lacking} folders={folders} />
           ))}
         </tbody>
-      </table>
+      </FittedTable>
     </section>
   );
 }
@@ -104,7 +104,7 @@ function Action({
           (missing ? t.onlyBelow : t.notBelow)(exceptions.join(", "))
         )}
       </td>
-      <td class="fit mono faint no-phone">
+      <td class="fit mono faint no-phone optional-1">
         {resource === "operator"
           ? `operator = "${access}"`
           : `${resource}_prefix "${(missing && exceptions[0]) ?? ""}" ${access}`}
