@@ -66,6 +66,11 @@ export function findAgentToken(
   return [...result].sort((left, right) => left.createIndex - right.createIndex)[0];
 }
 
+/** True for a token that a server has made for itself. */
+export function isServerAgentToken(crypto: Crypto, { id, nodeIdentities }: Pick<TokenRecord, "id" | "nodeIdentities">): boolean {
+  return nodeIdentities.some((server) => id.startsWith(agentAccessorPrefix(crypto, { ...server, role: "server" })));
+}
+
 /** A hash of the node's name, whose case the catalog ignores, as four groups of a UUID. */
 export function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
   const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldCase(node)}`));

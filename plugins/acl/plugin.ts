@@ -15,6 +15,7 @@ import { apiContext, httpRoutes } from "../http/internal.ts";
 import { AclAdmin } from "./admin/admin.ts";
 import { AclLeaderRoutine } from "./leader/leader.ts";
 import { AclReplicator } from "./leader/replication.ts";
+import { ServerTokenReaper } from "./leader/server-token-reaper.ts";
 import type { AclAdminApi, AclRequest } from "./requests.ts";
 import { aclRoutes } from "./routes/routes.ts";
 import { aclCall, aclMethods } from "./rpc/rpc.ts";
@@ -42,6 +43,7 @@ function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalCon
   const admin = new AclAdmin({ ...options, replication, routine });
   const issuer = new ServerTokenIssuer(options);
   extend(leaderRoutines, routine);
+  extend(leaderRoutines, new ServerTokenReaper(options));
   const served = { acl, store, clock, config: () => agent.config, restoreIndex: () => server.catalog.restoreIndex };
   for (const method of aclMethods(served, admin)) extend(rpcMethods, method);
   // Plugins stop after the store, whose rejections the issuer would log as failures.

@@ -32,6 +32,8 @@ interface IssuerOptions extends AclRecordDependencies {
 const retryPause: Millis = 200;
 const failurePause: Millis = 5000;
 
+export const serverTokenDescription = (node: string): string => `Agent token of the server ${node}`;
+
 export class ServerTokenIssuer {
   readonly #options: IssuerOptions;
   readonly #self: AgentIdentity;
@@ -85,7 +87,7 @@ export class ServerTokenIssuer {
     // After a start, the catalog may not have reached the existing token yet.
     await store.fresh("default");
     if (findAgentToken(this.#options, this.#self) !== undefined) return;
-    const record = newAgentToken(this.#options, this.#self, `Agent token of the server ${this.#self.node}`);
+    const record = newAgentToken(this.#options, this.#self, serverTokenDescription(this.#self.node));
     const result = await store.write({ kind: "aclPut", table: "tokens", index: 0, record });
     if (result.kind === "rejected") throw rejected(result.message);
     await store.fresh("default");

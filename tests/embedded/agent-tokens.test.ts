@@ -169,6 +169,29 @@ describe("a server that issues agent tokens", () => {
     assert.notEqual(await accessorOf(await tokenFor(code, "web")), firstAccessor);
   });
 
+  it("the leader deletes the token of a server that has left, but not that of a stopped server or of a client", async () => {
+    await using at = await cluster();
+    const code = await at.joinCode(3);
+    const startServer = async (node_name: string) => {
+      const { cert_file, key_file } = at.files;
+      const config = { join_code: code, server: true, read_replica: true, node_name, cert_file, key_file };
+      const server = await createAgent({ config, dataDir: join(at.folder, node_name) });
+      await waitFor(async () => server.api.tokens.get("agent"), Boolean);
+      return server;
+    };
+    const owners = async () => {
+      const tokens: { NodeIdentities?: { NodeName: string }[] }[] = await at.json("GET", "acl/tokens");
+      return tokens.flatMap(({ NodeIdentities = [] }) => NodeIdentities.map(({ NodeName }) => NodeName)).sort();
+    };
+    await using stopped = await startServer("stopped");
+    await using replaced = await startServer("replaced");
+    await tokenFor(code, "client");
+
+    await stopped.stop();
+    await replaced.api.leave();
+    assert.deepEqual(await waitFor(owners, (names) => !names.includes("replaced")), ["client", "first", "stopped"]);
+  });
+
   it("a server with issue_agent_tokens replaces its own deleted token, and keeps it from anonymous HTTP reads", async () => {
     await using at = await cluster();
     const own = async () => at.server.api.tokens.get("dns");

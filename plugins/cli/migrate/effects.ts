@@ -1,5 +1,5 @@
 /** Sorts the commands in a log of either program by what would be lost with them. */
-import { agentAccessorPrefix } from "../../../core/acl/tokens.ts";
+import { isServerAgentToken } from "../../../core/acl/tokens.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../../core/catalog/model/commands.ts";
@@ -86,11 +86,7 @@ function isAutomatic(crypto: Crypto, command: Command): boolean {
   if (command.kind === "autopilot") return command.index === 0;
   if (command.kind !== "aclPut")
     return ["barrier", "lockDelaysEnd", "caCreate", "restoreBegin", "restoreChunk", "restoreDiscard"].includes(command.kind);
-  const isServerToken =
-    command.table === "tokens" &&
-    command.record.nodeIdentities.some((server) =>
-      command.record.id.startsWith(agentAccessorPrefix(crypto, { ...server, role: "server" })),
-    );
+  const isServerToken = command.table === "tokens" && isServerAgentToken(crypto, command.record);
   return command.index === 0 && (isServerToken || isBuiltInId(command.record.id));
 }
 
