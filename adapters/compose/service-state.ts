@@ -52,7 +52,7 @@ export class SystemdNotifier {
     this.#readyIfComplete();
   }
 
-  async during(reload: Promise<void>): Promise<void> {
+  async during(reload: Promise<unknown>): Promise<void> {
     this.#notify("reloading");
     try {
       await reload;

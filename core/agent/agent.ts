@@ -141,7 +141,7 @@ export class Agent implements AgentApi {
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   #config: AgentConfig;
-  #reloading: Promise<void> = Promise.resolve();
+  #reloading: Promise<unknown> = Promise.resolve();
   #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
@@ -310,10 +310,12 @@ export class Agent implements AgentApi {
    * `config-invalid`. Reloads run one after the other. Like a registration, a reload waits for
    * the catalog.
    */
-  reload(): Promise<void> {
+  async reload(): Promise<readonly string[]> {
     const reloaded = this.#reloading.catch(() => {}).then(() => this.#reload());
     this.#reloading = reloaded;
-    return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
+    const restartKeys = await reloaded;
+    await this.#antiEntropy.sent(this.#localState.unsentKeys());
+    return restartKeys;
   }
 
   /** Reloads the configuration when its files change. Keeps the old one if a file is invalid. */
@@ -333,15 +335,16 @@ export class Agent implements AgentApi {
     });
   }
 
-  async #reload(): Promise<void> {
+  async #reload(): Promise<readonly string[]> {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
+    let restartKeys: readonly string[] = [];
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      for (const key of plan.ignored.map(keyOfField))
-        this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      restartKeys = [...new Set(plan.ignored.map(keyOfField))];
+      for (const key of restartKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {
@@ -363,6 +366,7 @@ export class Agent implements AgentApi {
     this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
     await this.#role.reconfigure?.();
+    return restartKeys;
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {

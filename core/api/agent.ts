@@ -74,9 +74,10 @@ export interface AgentApi {
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
    * Reads the configuration sources again, and applies the changes that are allowed at run time.
-   * Rejects with `config-invalid`.
+   * Resolves with the keys of the changed settings that need a restart. Rejects with
+   * `config-invalid`.
    */
-  reload(): Promise<void>;
+  reload(): Promise<readonly string[]>;
   /**
    * Leaves the cluster gracefully, then shuts the agent down. Resolves after the agent has left.
    * Rejects with `rejected` if the remaining servers could not go on without this one. The agent

@@ -58,6 +58,17 @@ describe("reload and restart with services from config files and from the API", 
     assert.doesNotMatch(agent.output, /Deregistered/);
   });
 
+  it("`consul reload` names the changed settings that need a restart, and the HTTP body stays empty", async () => {
+    write("settings.json", { log_level: "debug", domain: "example", performance: { raft_multiplier: 2 } });
+    const { code, stderr } = await agent.consul(["reload"]);
+    const { body, headers } = await agent.request("PUT", "/v1/agent/reload");
+    rmSync(join(files, "settings.json"));
+    const keys = "domain, performance.raft_multiplier";
+    assert.deepEqual([code, stderr], [0, `These changed settings take effect only after a restart: ${keys}\n`]);
+    assert.deepEqual([body, headers["x-consul-restart-required"]], ["", keys]);
+    assert.equal((await agent.consul(["reload"])).stderr, "");
+  });
+
   it("`consul reload` with an invalid service fails, and keeps the existing services and checks", async () => {
     write("0.json", { service: { name: "wrong", check: { args: ["true"], interval: "1s" } } });
     const { code, stderr } = await agent.consul(["reload"]);

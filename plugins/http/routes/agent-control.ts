@@ -59,8 +59,9 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       methods: ["PUT"],
       needs: agentWrite,
       async handle() {
-        await agent.reload();
-        return emptyReply();
+        const restartKeys = await agent.reload();
+        // The body stays empty, as Consul's clients expect.
+        return emptyReply(200, restartKeys.length > 0 ? ["X-Consul-Restart-Required", restartKeys.join(", ")] : []);
       },
     },
     {

@@ -12,6 +12,7 @@ import {
   presenceFlagSchema,
   queryParameter,
   requestBodySpec,
+  responseHeader,
   textResponse,
 } from "../operation.ts";
 import { coordinate, maybeTime } from "../records.ts";
@@ -127,7 +128,14 @@ export const agentTopic: OperationGroup = {
       ],
       responses: emptyOkResponses,
     },
-    "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, responses: emptyOkResponses },
+    "PUT /v1/agent/reload": {
+      summary: "Reload the configuration",
+      acl: toWrite,
+      uses: [
+        responseHeader("X-Consul-Restart-Required", string, "The changed settings that need a restart, separated by commas."),
+      ],
+      responses: emptyOkResponses,
+    },
     "PUT /v1/agent/token/{kind}": {
       summary: "Set a token of the agent",
       acl: toWrite,
