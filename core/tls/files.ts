@@ -39,14 +39,21 @@ type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsA
 
 const fileBytesMax = 1024 * 1024;
 
-/** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
-export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
-  const isAutoEncrypted = agent.autoEncrypt.tls;
+type Ports = Pick<Runtime, "name" | "host" | "tls">;
+
+/** Reads the files that `config` names. Rejects with `config-invalid` if one is unusable. */
+export async function loadCertificates(runtime: Ports, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
   // An agent that demands certificates is taken to be among agents that demand its own.
   const dialing: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["client"] : [];
   const rpc = await loadProtocol(runtime, config.rpc, agent.server ? ["server", ...dialing] : dialing);
   const isServing = agent.httpsAddrs.length + agent.dnsTlsAddrs.length > 0;
-  const loaded = { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
+  return { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
+}
+
+/** Like {@link loadCertificates}, but also rejects if a `verify_*` key lacks a file that it needs. */
+export async function loadFiles(runtime: Ports, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
+  const isAutoEncrypted = agent.autoEncrypt.tls;
+  const loaded = await loadCertificates(runtime, config, agent);
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
     throw configError("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
   for (const protocol of ["rpc", "https"] as const) {
@@ -87,7 +94,7 @@ export function parseChainWithKey(
 }
 
 async function loadProtocol(
-  { name, host, tls }: Runtime,
+  { name, host, tls }: Ports,
   config: ProtocolTls,
   sides: readonly TlsSide[],
 ): Promise<LoadedCertificates> {

@@ -43,7 +43,7 @@ export interface CliContext {
   /** For `consul connect proxy`, which fails with an error without it. */
   readonly proxy?: ProxyPorts;
   /** Without it, the certificate of `-client-cert` is not compared with its key. */
-  readonly tls?: Pick<Tls, "isPair" | "validateKeyUsage">;
+  readonly tls?: Tls;
   /** For `consul tls`, which fails with an error without it. */
   readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */

@@ -2,8 +2,12 @@
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { pluginConfigKeys } from "../../../core/plugin/host.ts";
+import { messageOf } from "../../../core/types/errors.ts";
 import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
+import { checkInputFiles, missingDirectoryWarnings } from "../validate-files.ts";
+
+const missingFileAdvice = "If the agent runs on another machine or as another user, add -skip-files to check only the settings.";
 
 export const command = defineCommand({
   usage: "consul validate [options] FILE_OR_DIRECTORY...",
@@ -12,10 +16,15 @@ Checks configuration files together, as one agent would read them: their syntax,
 its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
 checked. Files that only hold services or checks need the others beside them.
 
+It also loads the certificates and keys that the configuration names, and looks for the snapshot of restore, so run it as the
+agent's user and in its working directory. On a machine that lacks these files, as in CI, add -skip-files. A missing directory
+for the log, the PID file, a socket or the UI is a warning.
+
 Plugins from files and packages are checked only with -load-plugins, because that runs their code as you. Plugins that are compiled in are always checked. They are set up, but not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
+    { purpose: "Check in CI, without the certificates", line: "consul validate -skip-files consul.d" },
   ],
   flags: {
     "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
@@ -23,6 +32,7 @@ Plugins from files and packages are checked only with -load-plugins, because tha
       "Import the plugins, which runs their code, and validate their blocks and the checks that use them.",
     ),
     quiet: switchFlag("Say nothing when the configuration is valid."),
+    "skip-files": switchFlag("Do not look at the certificates, keys and other files that the configuration names."),
   },
   async run(call) {
     const { context, flags, args } = call;
@@ -41,7 +51,14 @@ Plugins from files and packages are checked only with -load-plugins, because tha
         return config;
       }),
     );
-    const { warnings, plugins } = config;
+    const { plugins } = config;
+    const warnings = [...config.warnings];
+    if (!flags["skip-files"]) {
+      await checkInputFiles(config, context).catch((error: unknown) => {
+        throw new CommandError(`Config validation failed: ${messageOf(error)}\n${missingFileAdvice}`);
+      });
+      warnings.push(...(await missingDirectoryWarnings(config, context)));
+    }
     // The plugins that are compiled into this program are as trusted as the program itself.
     const ownNames = (await context.ownPluginNames?.()) ?? [];
     const ownBlocks = plugins.filter(({ module }) => ownNames.includes(module));

@@ -1,0 +1,41 @@
+/** The part of `consul validate` that looks at the files and directories that settings name. */
+import type { AgentConfig } from "../../core/config/config.ts";
+import { loadCertificates } from "../../core/tls/files.ts";
+import type { CliContext } from "./context.ts";
+
+/** Rejects if a file that the agent reads at its start is missing or unusable. */
+export async function checkInputFiles(config: AgentConfig, { host, tls }: CliContext): Promise<void> {
+  await loadCertificates({ name: host.platform, host, ...(tls && { tls }) }, config.tls, config);
+
+  // Only the first start reads the snapshot, so operators may delete it afterwards.
+  const { restore, dataDir } = config;
+  if (restore === "" || (await host.stat(restore)) !== undefined) return;
+  const hasStarted = dataDir !== undefined && (await host.stat(`${dataDir}/raft`)) !== undefined;
+  if (!hasStarted) throw new Error(`restore: open ${restore}: no such file or directory`);
+}
+
+/** These are only warnings, because a service manager may create the directories at the start. */
+export async function missingDirectoryWarnings(config: AgentConfig, { host }: CliContext): Promise<string[]> {
+  const parentOf = (path: string) => {
+    const portable = host.withSlashes?.(path) ?? path;
+    return path.slice(0, Math.max(0, portable.lastIndexOf("/")));
+  };
+  const sockets = [...config.httpAddrs, ...config.httpsAddrs].flatMap((address) => ("path" in address ? address.path : []));
+  const directories = [
+    { setting: "log_file", path: parentOf(config.logFile) },
+    { setting: "pid_file", path: parentOf(config.pidFile) },
+    { setting: "ui_dir", path: config.uiDir },
+    ...sockets.map((socket) => ({ setting: "addresses", path: parentOf(socket) })),
+  ];
+
+  const warnings: string[] = [];
+  for (const { setting, path } of directories.filter(({ path }) => path !== "")) {
+    // A directory that this user may not examine can still be usable for the agent.
+    const isMissing = await host.stat(path).then(
+      (found) => found?.kind !== "directory",
+      () => false,
+    );
+    if (isMissing) warnings.push(`${setting} needs the directory ${path}. Create it before the agent starts.`);
+  }
+  return warnings;
+}

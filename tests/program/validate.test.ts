@@ -1,0 +1,74 @@
+/** `consul validate` and the files that a configuration names. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { testAuthority } from "../support/certificates.ts";
+import { assert, describe, it } from "../support/harness.ts";
+import { consulCommand, run, temporaryFolder } from "../support/program.ts";
+import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+
+const folder = temporaryFolder();
+const authority = await testAuthority();
+const files = await tlsFiles(folder, authority, { role: "server" });
+const missing = join(folder, "missing");
+
+function validate(settings: object, ...flags: string[]) {
+  const file = join(temporaryFolder(), "agent.json");
+  writeFileSync(file, JSON.stringify({ server: true, bind_addr: "127.0.0.1", data_dir: join(folder, "data"), ...settings }));
+  return run(...consulCommand(["validate", ...flags, file]));
+}
+
+describe("consul validate", () => {
+  it("`consul validate` accepts certificates that the agent can load", async () => {
+    const { code, stderr } = await validate({ tls: { defaults: { ...files, verify_incoming: true } } });
+    assert.deepEqual([code, stderr], [0, ""]);
+  });
+
+  const withMissingFile = {
+    ca_file: { ...files, ca_file: missing },
+    ca_path: { ca_path: missing },
+    cert_file: { ...files, cert_file: missing },
+    key_file: { ...files, key_file: missing },
+    "tls.https.ca_file": { tls: { https: { ca_file: missing } } },
+    restore: { restore: missing },
+  };
+  for (const [key, settings] of Object.entries(withMissingFile))
+    it(`\`consul validate -quiet\` fails for a missing ${key}, and names -skip-files`, async () => {
+      const { code, stderr } = await validate(settings, "-quiet");
+      assert.match(stderr, /^Config validation failed: .*missing: no such file or directory\n.*-skip-files/);
+      assert.equal(code, 1);
+    });
+
+  it("`consul validate` fails for a key that belongs to another certificate", async () => {
+    const { key_file } = await tlsFiles(folder, authority, { role: "server" });
+    assert.match((await validate({ ...files, key_file })).stderr, /private key does not match public key/);
+  });
+
+  it("`consul validate -skip-files` accepts a configuration whose files are missing", async () => {
+    const { code, stderr } = await validate({ ca_path: missing, restore: missing, ui_dir: missing }, "-skip-files");
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stderr, /missing/);
+  });
+
+  it("`consul validate` accepts TLS verification without a CA, which a join code may bring", async () => {
+    assert.equal((await validate(verifyAll)).code, 0);
+  });
+
+  it("`consul validate` accepts a missing snapshot for restore after the server's first start", async () => {
+    const data_dir = temporaryFolder();
+    mkdirSync(join(data_dir, "raft"));
+    assert.equal((await validate({ data_dir, restore: missing })).code, 0);
+  });
+
+  it("`consul validate` warns of missing directories for the log, the PID file, a socket and the UI", async () => {
+    const settingsIn = (directory: string) => ({
+      log_file: `${directory}/`,
+      pid_file: `${directory}/consul.pid`,
+      ui_dir: directory,
+      addresses: { http: `unix://${directory}/http.sock` },
+    });
+    const { code, stderr } = await validate(settingsIn(missing));
+    assert.deepEqual(stderr.match(/^\w+(?= needs the directory)/gm), ["log_file", "pid_file", "ui_dir", "addresses"]);
+    assert.equal(code, 0);
+    assert.doesNotMatch((await validate(settingsIn(folder))).stderr, /needs the directory/);
+  });
+});
