@@ -16,6 +16,12 @@ const followsEdits = !process.env.CONSUL_AS_BUILT && existsSync(join(root, ".git
 const isBuilt = followsEdits ? !isBuildStale() : existsSync(join(root, "dist/.built"));
 const onlyPrints = process.argv[2] === "--print-command";
 
+// After `npm start`, no `consul` is in PATH. The web UI shows this in its commands instead.
+if (process.argv[2] === "agent" && process.argv[3] === "-dev") {
+  const commands = { node: "npm run -s consul --", bun: "bun run --silent consul", deno: "deno task -q consul" };
+  process.env.CONSUL_UI_COMMAND ??= commands[thisRuntime];
+}
+
 async function main() {
   if (!isBuilt) (await import("./setup/consul.mjs")).prepare();
   if (onlyPrints) return (await import("./setup/consul.mjs")).printCommand(process.argv.slice(3));

@@ -14,6 +14,7 @@ await runScript("playground", async () => {
   const file = resolve(given ?? join(root, "docs/playground.html"));
   await installPackages({ dev: true });
   process.chdir(root);
+  console.error("playground: building...");
   const { html } = await import("./build/playground.mjs");
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, html);

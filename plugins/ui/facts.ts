@@ -4,4 +4,6 @@ export interface PageConfig {
   readonly datacenter?: string;
   /** The template of a link on every service, with `{{Service.Name}}` and `{{Datacenter}}`. */
   readonly dashboard?: string;
+  /** Replaces `consul` in suggested commands, for an agent that `npm start` has started. */
+  readonly command?: string | undefined;
 }

@@ -28,7 +28,8 @@ export const uiPlugin: InternalPlugin = {
         throw new AgentError("config-invalid", { message: "ui_dir needs a runtime with files; use ui = true" });
       context.extend(httpRoutes, directoryRoute({ path, directory: uiDir, host: runtime.host }));
     } else if (ui) {
-      const facts = () => ({ datacenter: agent.config.datacenter, dashboard: agent.config.uiDashboards["service"] ?? "" });
+      const command = runtime.host?.env["CONSUL_UI_COMMAND"];
+      const facts = () => ({ datacenter: agent.config.datacenter, dashboard: agent.config.uiDashboards["service"] ?? "", command });
       context.extend(httpRoutes, consoleRoute(path, facts));
     }
   },

@@ -5,10 +5,11 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, posix } from "node:path";
 import { withLock } from "./lock.mjs";
-import { findProgram, root, run, thisRuntime } from "./process.mjs";
+import { findProgram, root, run, runAsync, thisRuntime } from "./process.mjs";
 import { restartScript } from "./runtimes.mjs";
 
 const modules = join(root, "node_modules");
+const progressMillis = 3000;
 const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
 
 /** None runs install scripts: every native program that we use comes as a package of its own. */
@@ -25,11 +26,10 @@ const installers = {
  */
 export async function installPackages({ dev }) {
   if (isInstalled(dev)) return;
-  await withLock("packages", () => {
+  await withLock("packages", async () => {
     if (isInstalled(dev)) return;
     if (thisRuntime === "node" && findProgram("npm") === undefined)
       throw new Error("npm is needed to install the packages; it comes with Node.js");
-    console.error("consul: installing npm packages...");
     const staging = join(root, ".toolchain/install");
     rmSync(staging, { recursive: true, force: true });
     mkdirSync(staging);
@@ -38,7 +38,7 @@ export async function installPackages({ dev }) {
     const cache = join(staging, "cache");
     const env = { ...process.env, npm_config_cache: cache, BUN_INSTALL_CACHE_DIR: cache, DENO_DIR: cache };
     const [command, ...args] = installers[thisRuntime](dev);
-    run(command, args, { cwd: staging, env });
+    await withProgress(staging, requiredPaths(dev), () => runAsync(command, args, { cwd: staging, env }));
     moveMissing(join(staging, "node_modules"));
     rmSync(staging, { recursive: true, force: true });
     if (!isInstalled(dev)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
@@ -46,15 +46,33 @@ export async function installPackages({ dev }) {
   if (thisRuntime !== "node") await restartScript(thisRuntime);
 }
 
-/** True if no package is missing, and each direct dependency has its pinned version. */
-function isInstalled(dev) {
+/** Counts the packages by itself, because package managers show progress only on a terminal. */
+async function withProgress(staging, paths, install) {
+  const started = Date.now();
+  const report = () => {
+    const count = paths.filter((path) => existsSync(join(staging, path, "package.json"))).length;
+    console.error(`consul: unpacked ${count} of ${paths.length} packages in ${Math.round((Date.now() - started) / 1000)} s`);
+  };
+
+  console.error(`consul: installing ${paths.length} npm packages, which is needed only once...`);
+  const timer = setInterval(report, progressMillis);
+  await install().finally(() => clearInterval(timer));
+  report();
+}
+
+/** The directories that an installation must have, relative to the clone. */
+function requiredPaths(dev) {
   const needed = Object.entries(readJson(join(root, "package-lock.json")).packages).filter(
     ([path, entry]) =>
       path.lastIndexOf("node_modules/") === 0 && !(entry.optional || entry.devOptional || entry.peer) && (dev || !entry.dev),
   );
   // The last one is missing in a node_modules that was copied from another kind of machine.
-  const paths = [...needed.map(([path]) => path), `node_modules/@esbuild/${process.platform}-${process.arch}`];
-  if (!paths.every((path) => existsSync(join(root, path)))) return false;
+  return [...needed.map(([path]) => path), `node_modules/@esbuild/${process.platform}-${process.arch}`];
+}
+
+/** True if no package is missing, and each direct dependency has its pinned version. */
+function isInstalled(dev) {
+  if (!requiredPaths(dev).every((path) => existsSync(join(root, path)))) return false;
   const { dependencies, devDependencies } = readJson(join(root, "package.json"));
   return Object.entries({ ...dependencies, ...(dev ? devDependencies : {}) }).every(([name, pinned]) => {
     const version = versionOf(join(modules, name));

@@ -53,7 +53,12 @@ describe("a fresh clone", () => {
 
       const agent = await RunningAgent.start({ command, args: [], cwd, env });
       const consul = (name: string) => run("scripts/consul", [name, `-http-addr=127.0.0.1:${agent.ports.http}`], { cwd, env });
-      assert.match((await agent.request("GET", "/ui/")).body, /<title>Proconsul/);
+      const page = (await agent.request("GET", "/ui/")).body;
+      assert.match(page, /<title>Proconsul/);
+      const suggested = `${/"command":"(.*?)"/.exec(page)?.[1]} members -http-addr=127.0.0.1:${agent.ports.http}`;
+      assert.match((await run("/bin/sh", ["-c", suggested], { cwd, env })).stdout, / alive +server /);
+      assert.doesNotMatch(agent.output, /Request finished/);
+      assert.match(agent.output, /consul: unpacked \d+ of \d+ packages/);
       assert.match((await consul("members")).stdout, / alive +server /);
       assert.deepEqual(readdirSync(unsaved), ["package.json"]);
       assert.ok(!existsSync(join(cwd, `.toolchain/${programs[0]}/node_modules`)), "it uses the user's runtime");

@@ -1,4 +1,5 @@
 import { self } from "../base/agent.ts";
+import { pageConfig } from "../base/base.ts";
 import { useLive } from "../base/live.ts";
 import { displayName, shellQuote } from "../base/messages.ts";
 import { datacenter } from "../base/router.ts";
@@ -24,7 +25,10 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           <br />
           {service ? t.looksAfter(displayName(service.name)) : t.give}
         </h1>
-        <p class="dim intro">{t.changes}</p>
+        <p class="dim intro">
+{t.changes}
+{pageConfig.command && t.inClone}
+</p>
         <ol class="steps">
           <li class="done">
             <h2>{t.start}</h2>
@@ -32,7 +36,7 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           </li>
           <li class={service ? "done" : ""}>
             <h2>{t.register}</h2>
-            <CopyableLine text="consul services register -name=web -port=80" />
+            <CopyableLine long text="consul services register -name=web -port=80" />
             <p class="small faint row" role="status">
               {service ? (
                 <a class="link" href={hrefOf(service)}>
@@ -54,7 +58,7 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           )}
           <li class={stored ? "done" : ""}>
             <h2>{t.store}</h2>
-            <CopyableLine text={`consul kv put ${exampleKey} 1`} />
+            <CopyableLine long text={`consul kv put ${exampleKey} 1`} />
           </li>
         </ol>
         {service && (

@@ -166,6 +166,7 @@ export const guideMessages = defineMessages(
     give: "Give it a service to manage.",
     looksAfter: (name: string) => `It manages ${name}.`,
     changes: "This page changes by itself as soon as you run each command.",
+    inClone: " Run them in a second terminal, in the directory where you started the agent.",
     start: "Start an agent",
     leads: (name: string, datacenter: string, n: number) =>
       `${name} is the leader of ${datacenter}, a cluster of ${spellNumber(n)}.`,
@@ -182,6 +183,7 @@ export const guideMessages = defineMessages(
     give: "现在注册第一个服务。",
     looksAfter: (name) => `正在管理 ${name}。`,
     changes: "每执行一条命令，此页面都会自动更新。",
+    inClone: "请另开一个终端，在启动代理的目录中执行。",
     start: "启动代理",
     leads: (name, datacenter, n) => `${name} 是 ${datacenter} 的领导者，集群中${n === 1 ? "仅此一台" : `共 ${n} 台`}。`,
     register: "注册一个服务",

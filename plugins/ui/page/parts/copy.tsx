@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { pageConfig } from "../base/base.ts";
 import { displayName } from "../base/messages.ts";
 import { Icon } from "./marks.tsx";
 import { t } from "./messages.ts";
@@ -18,6 +19,9 @@ async function toClipboard(text: string): Promise<void> {
   document.removeEventListener("copy", fill);
 }
 
+/** Makes a line that begins with `consul` work where that command is not installed. */
+export const withLocalCommand = (line: string): string => line.replace(/^consul(?= )/, (name) => pageConfig.command || name);
+
 /** Copies, and says so. */
 export async function copyText(text: string): Promise<void> {
   await toClipboard(text);
@@ -25,7 +29,8 @@ export async function copyText(text: string): Promise<void> {
 }
 
 /** A line that copies itself. A `long` one wraps. */
-export function CopyableLine({ text, long }: { text: string; long?: boolean }) {
+export function CopyableLine({ text: given, long }: { text: string; long?: boolean }) {
+  const text = withLocalCommand(given);
   const [copied, setCopied] = useState(false);
   const run = async () => {
     await toClipboard(text);

@@ -4,7 +4,7 @@ import { type Command, useCommands } from "../../base/commands.ts";
 import { download } from "../../base/download.ts";
 import { shellQuote } from "../../base/messages.ts";
 import { datacenter } from "../../base/router.ts";
-import { CommandButton, copyText, Empty, Menu } from "../../parts/parts.ts";
+import { CommandButton, copyText, Empty, Menu, withLocalCommand } from "../../parts/parts.ts";
 import { pathCommands } from "../actions/actions.ts";
 import { setDraft } from "../drafts.ts";
 import { t as page } from "../messages.ts";
@@ -104,5 +104,6 @@ function putCommand(pair: Pair, datacenter: string): string {
     pair.Flags === "0" ? "" : `-flags=${pair.Flags}`,
     isPlain ? "" : "-base64",
   ];
-  return `consul kv put ${[...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")].map(shellQuote).join(" ")}`;
+  const args = [...options.filter(Boolean), "--", pair.Key, isPlain ? text : (pair.Value ?? "")];
+  return withLocalCommand(`consul kv put ${args.map(shellQuote).join(" ")}`);
 }

@@ -1,0 +1,19 @@
+/** The commands that the web UI offers for copying. */
+import { after } from "node:test";
+import { describe, it } from "../support/harness.ts";
+import { RunningAgent } from "../support/program.ts";
+import { closeBrowser, needsChromium, sees, visit } from "./support/browser.ts";
+
+describe("suggested commands", needsChromium, () => {
+  after(closeBrowser);
+
+  it("the web UI begins suggested commands with the agent's CONSUL_UI_COMMAND", async (test) => {
+    const agent = await RunningAgent.start({ env: { CONSUL_UI_COMMAND: "npm run -s consul --" } });
+    test.after(() => agent.stop());
+    await visit(`http://127.0.0.1:${agent.ports.http}/ui/dc1/overview`, {}, async (page) => {
+      await sees(page, "npm run -s consul -- services register -name=web -port=80");
+      await sees(page, "in the directory where you started the agent");
+      await sees(page, /^dig @127/);
+    });
+  });
+});
