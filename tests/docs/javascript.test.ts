@@ -2,7 +2,7 @@
  * The recipes, and the shell sessions of the JavaScript guides. They run in a project that is set
  * up as the embedding guide says.
  */
-import { mkdtempSync, readFileSync, symlinkSync } from "node:fs";
+import { mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, type TestContext } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -46,6 +46,12 @@ async function openPage(test: TestContext, page: string) {
 // The election spends half a minute waiting for a session to expire. The others run meanwhile.
 describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurrency: 2 }, () => {
   before(installPackage);
+
+  it("a .js file can import the package after the embedding guide's installation steps", async () => {
+    writeFileSync(join(project, "first.js"), 'import { createClient } from "proconsul/fetch";\nawait createClient;');
+    const { code, stderr } = await run("node", ["first.js"], { cwd: project });
+    assert.deepEqual([code, stderr], [0, ""]);
+  });
 
   it("the leader election recipe has one leader at a time, and fails over after SIGTERM and a crash", async (test) => {
     const page = await openPage(test, "recipes/leader-election");
