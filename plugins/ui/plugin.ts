@@ -29,7 +29,11 @@ export const uiPlugin: InternalPlugin = {
       context.extend(httpRoutes, directoryRoute({ path, directory: uiDir, host: runtime.host }));
     } else if (ui) {
       const command = runtime.host?.env["CONSUL_UI_COMMAND"];
-      const facts = () => ({ datacenter: agent.config.datacenter, dashboard: agent.config.uiDashboards["service"] ?? "", command });
+      const facts = () => ({
+        datacenter: agent.config.datacenter,
+        dashboard: agent.config.uiDashboards["service"] ?? "",
+        command,
+      });
       context.extend(httpRoutes, consoleRoute(path, facts));
     }
   },

@@ -103,7 +103,8 @@ describe("a cluster with long names", needsChromium, () => {
           for (const width of [1024, 1280]) {
             await resize(page, width);
             const directory = process.env["SCREENSHOTS"];
-            if (directory) await page.screenshot({ path: join(directory, `${path.replaceAll("/", "-")}-${language}-${width}.png`) });
+            if (directory)
+              await page.screenshot({ path: join(directory, `${path.replaceAll("/", "-")}-${language}-${width}.png`) });
             const found = await page.evaluate(layoutFaults);
             for (const [selector, names] of Object.entries(namesBySelector))
               found.push(...(await page.evaluate(truncatedNames, { selector, names })).map((name) => `${name} is truncated`));

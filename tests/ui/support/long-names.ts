@@ -1,4 +1,5 @@
 /** A cluster whose names are as long as those that Kubernetes, Nomad and Terraform generate. */
+import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { managementSecret } from "../../support/acl.ts";
@@ -22,7 +23,10 @@ export const services = [
 ] as const;
 /** Has so many instances that its page shows them in a table. */
 export const daemon = "opentelemetry-collector-contrib-daemonset";
-export const daemonNodes = Array.from({ length: 32 }, (_, at) => `aks-userpool01-38271645-westeurope-production-vmss0000${10 + at}`);
+export const daemonNodes = Array.from(
+  { length: 32 },
+  (_, at) => `aks-userpool01-38271645-westeurope-production-vmss0000${10 + at}`,
+);
 export const nodeCheck = "Free space on /var/lib/kubelet and /var/lib/containerd";
 export const lockKey = "service/payments-settlement-reconciliation/production/leader";
 export const session = "settlement-worker-7d9f8b6c5d-k2x9p";
@@ -55,7 +59,13 @@ export async function startSiteWithLongNames(): Promise<Site> {
 
   try {
     await Promise.all([loseMember(site), fillCatalog(site), fillAcls(site), fillMesh(site)]);
-    const { ID } = await site.put<{ ID: string }>("/v1/session/create", { Name: session, Node: nodes[0], TTL: "1h", Checks: [], NodeChecks: [] });
+    const { ID } = await site.put<{ ID: string }>("/v1/session/create", {
+      Name: session,
+      Node: nodes[0],
+      TTL: "1h",
+      Checks: [],
+      NodeChecks: [],
+    });
     await site.put(`/v1/kv/${lockKey}?acquire=${ID}`);
     await site.put(`/v1/event/fire/${userEvent}`, description);
     return site;
@@ -68,7 +78,11 @@ export async function startSiteWithLongNames(): Promise<Site> {
 async function loseMember(site: Site): Promise<void> {
   const client = await site.client(lostMember);
   await client.stop();
-  await until<{ Status: string }[]>(site.agent.ports.http, `/v1/health/node/${lostMember}`, ([check]) => check?.Status === "critical");
+  await until<{ Status: string }[]>(
+    site.agent.ports.http,
+    `/v1/health/node/${lostMember}`,
+    ([check]) => check?.Status === "critical",
+  );
 }
 
 async function fillCatalog(site: Site): Promise<void> {
@@ -87,16 +101,19 @@ async function fillCatalog(site: Site): Promise<void> {
   };
 
   for (const node of nodes)
-    for (const service of services) await register(node, service, node === nodes[0] && service !== "orders" ? "critical" : "passing");
+    for (const service of services)
+      await register(node, service, node === nodes[0] && service !== "orders" ? "critical" : "passing");
   await Promise.all(daemonNodes.map((node, at) => register(node, daemon, at === 0 ? "warning" : "passing")));
 }
 
 async function fillAcls(site: Site): Promise<void> {
   const common = { Description: description, Policies: policies.map((Name) => ({ Name })) };
-  for (const Name of policies) await site.put("/v1/acl/policy", { Name, Description: description, Datacenters: ["fra1", "europe-west4"] });
+  for (const Name of policies)
+    await site.put("/v1/acl/policy", { Name, Description: description, Datacenters: ["fra1", "europe-west4"] });
   await site.put("/v1/acl/role", { ...common, Name: role });
   await site.put("/v1/acl/token", { ...common, Description: token, Roles: [{ Name: role }], Local: true, ExpirationTTL: "12h" });
-  const Config = { JWKSURL: "https://token.actions.example.com/.well-known/jwks" };
+  const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const Config = { JWTValidationPubKeys: [publicKey.export({ type: "spki", format: "pem" })] };
   await site.put("/v1/acl/auth-method", { Name: authMethod, Type: "jwt", Description: description, Config });
 }
 

@@ -88,7 +88,9 @@ function Cells({ kind, record, title, summary, isOwn }: ReturnType<typeof rowOf>
       {kind === "tokens" ? (
         <>
           <td class="mono faint no-phone optional-3">{keyOf(record).slice(0, 8)}</td>
-          <td class="dim no-phone optional-1">{record.ExpirationTime ? <Time at={Date.parse(record.ExpirationTime)} /> : t.never}</td>
+          <td class="dim no-phone optional-1">
+            {record.ExpirationTime ? <Time at={Date.parse(record.ExpirationTime)} /> : t.never}
+          </td>
         </>
       ) : (
         <td class="max dim no-phone optional-1">

@@ -25,7 +25,9 @@ export function TimeCells({ claim: { session }, since }: { claim: Claim; since: 
       <td class="fit dim no-phone optional-2">
         {since && <Time at={Date.parse(since)}>{t.held(durationText(now.value - Date.parse(since)))}</Time>}
       </td>
-      <td class="fit faint no-phone optional-1">{session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}</td>
+      <td class="fit faint no-phone optional-1">
+        {session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}
+      </td>
     </>
   );
 }

@@ -71,7 +71,10 @@ function Claims({ claims, since }: { claims: readonly Claim[]; since: (claim: Cl
         <section class="card">
           <Table
             label={t.title}
-            columns={[...t.columns.map((label, at) => ({ label, class: columnClasses[at] ?? "" })), { label: t.actions, unseen: true }]}
+            columns={[
+              ...t.columns.map((label, at) => ({ label, class: columnClasses[at] ?? "" })),
+              { label: t.actions, unseen: true },
+            ]}
             rows={rows}
             keyOf={({ session, path }) => session.ID + path}
             cells={(claim) => <Cells claim={claim} since={since(claim)} />}

@@ -26,9 +26,9 @@ export function FirstRun({ catalog, service, onDone }: { catalog: Catalog; servi
           {service ? t.looksAfter(displayName(service.name)) : t.give}
         </h1>
         <p class="dim intro">
-{t.changes}
-{pageConfig.command && t.inClone}
-</p>
+          {t.changes}
+          {pageConfig.command && t.inClone}
+        </p>
         <ol class="steps">
           <li class="done">
             <h2>{t.start}</h2>
