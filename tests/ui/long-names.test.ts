@@ -16,8 +16,9 @@ const pages: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   services: { table: [...long.services, long.daemon] },
   [`services/${service}`]: { ".inst .top": long.nodes },
   [`services/${service}/topology`]: { ".topology": [service, caller] },
-  [`services/${long.daemon}`]: { table: long.daemonNodes },
-  nodes: { table: [...long.nodes, ...long.servers, long.lostMember] },
+  [`services/${long.daemon}`]: { table: long.daemonNodes.slice(0, 3) },
+  nodes: { table: [...long.servers, long.lostMember] },
+  "nodes?q=general-pool": { table: long.nodes.slice(0, 2) },
   [`nodes/${node}`]: { table: [...long.services, long.lockKey], ".cols": [long.nodeCheck] },
   locks: { table: [long.lockKey, long.session, node] },
   intentions: { table: [service, caller, long.daemon] },
@@ -29,7 +30,7 @@ const pages: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   "access/auth-methods": { table: [long.authMethod] },
   cluster: { table: [...long.servers, "fra1"], ".absent": [long.lostMember] },
   agent: { ".plugins": [long.plugin] },
-  events: { ".feed": [service, long.lostMember] },
+  events: { ".feed": [long.daemon, long.lostMember, long.lockKey, long.session] },
   settings: { table: [] },
 };
 
@@ -72,7 +73,7 @@ function layoutFaults(): string[] {
       [...row.cells].flatMap((cell) => Array(cell.colSpan).fill(cell.checkVisibility())).join();
     if (new Set(rows.map(columnsOf)).size > 1) faults.push("a table's head and rows hide different columns");
     // A long table computes its scroll position from this height.
-    if (table.closest(".list") && rows.some((row) => row.offsetHeight > 39)) faults.push("a row has grown in height");
+    if (table.matches(".virtual") && rows.some((row) => row.offsetHeight > 39)) faults.push("a row has grown in height");
   }
   return faults;
 }
@@ -104,7 +105,7 @@ describe("a cluster with long names", needsChromium, () => {
             await resize(page, width);
             const directory = process.env["SCREENSHOTS"];
             if (directory)
-              await page.screenshot({ path: join(directory, `${path.replaceAll("/", "-")}-${language}-${width}.png`) });
+              await page.screenshot({ path: join(directory, `${path.replace(/\W/g, "-")}-${language}-${width}.png`) });
             const found = await page.evaluate(layoutFaults);
             for (const [selector, names] of Object.entries(namesBySelector))
               found.push(...(await page.evaluate(truncatedNames, { selector, names })).map((name) => `${name} is truncated`));
@@ -116,7 +117,7 @@ describe("a cluster with long names", needsChromium, () => {
   it("a table hides a column before it wraps a name, and shows it again when there is room", () =>
     visit(site.url("nodes"), {}, async (page) => {
       const column = page.getByRole("columnheader", { name: "Version" });
-      const name = page.locator("td").getByText(node);
+      const name = page.locator("td").getByText(long.lostMember);
       await name.waitFor();
       await resize(page, 1024);
       await column.waitFor({ state: "hidden" });

@@ -21,10 +21,10 @@ export const services = [
   "订单同步与库存对账服务-华东一区-生产环境",
   "orders",
 ] as const;
-/** Has so many instances that its page shows them in a table. */
+/** Has so many instances that its page shows them in a table that draws only the visible rows. */
 export const daemon = "opentelemetry-collector-contrib-daemonset";
 export const daemonNodes = Array.from(
-  { length: 32 },
+  { length: 60 },
   (_, at) => `aks-userpool01-38271645-westeurope-production-vmss0000${10 + at}`,
 );
 export const nodeCheck = "Free space on /var/lib/kubelet and /var/lib/containerd";
@@ -35,7 +35,6 @@ export const role = "team-payments-on-call-engineers-production-europe";
 export const authMethod = "github-actions-oidc-production-deployments-europe";
 export const token = "Deploy token of payments-settlement in production (Terraform)";
 export const query = "nearest-healthy-payments-settlement-with-failover-to-ams1";
-export const userEvent = "invalidate-storefront-product-catalog-cache-europe-west4";
 export const plugin = "inventory-synchronisation-from-netbox-production";
 
 const tags = [
@@ -67,7 +66,6 @@ export async function startSiteWithLongNames(): Promise<Site> {
       NodeChecks: [],
     });
     await site.put(`/v1/kv/${lockKey}?acquire=${ID}`);
-    await site.put(`/v1/event/fire/${userEvent}`, description);
     return site;
   } catch (error) {
     await site.stop();
@@ -119,6 +117,9 @@ async function fillAcls(site: Site): Promise<void> {
 
 async function fillMesh(site: Site): Promise<void> {
   const [destination, source] = services;
+  const proxy = { DestinationServiceName: source, Upstreams: [{ DestinationName: destination, LocalBindPort: 9000 }] };
+  const Service = { Service: `${source}-sidecar-proxy`, Kind: "connect-proxy", Port: 21_000, Proxy: proxy };
+  await site.put("/v1/catalog/register", { Node: nodes[1], Address: "10.142.217.204", Service });
   await site.put("/v1/config", { Kind: "service-defaults", Name: source, Protocol: "grpc", Meta: { owner: "team-storefront" } });
   const Sources = [source, daemon].map((Name) => ({ Name, Action: "allow", Description: description }));
   await site.put("/v1/config", { Kind: "service-intentions", Name: destination, Sources });

@@ -95,7 +95,7 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
         <div class="name plain" title={session.ID}>
           <span class="cut">
             {sessionName(session)} ·{" "}
-            <a class="link" href={href(["nodes", session.Node])}>
+            <a class="link" href={href(["nodes", session.Node])} title={displayName(session.Node)}>
               {displayName(session.Node)}
             </a>
           </span>

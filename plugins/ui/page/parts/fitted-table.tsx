@@ -5,7 +5,7 @@
  * 1. Secondary text (`td.max` with a `.cut` inside) is truncated, down to a minimum width.
  * 2. Cells with the class `optional-1` are hidden, then those with `optional-2`, and so on. Give
  *    the class to the column's head, too.
- * 3. Names (`.name .cut`) wrap to a second line, and are truncated after that.
+ * 3. Names (`.name .cut`) wrap. A table with the class `virtual` truncates them after two lines.
  *
  * The rules are in style/surfaces.css. A script must choose the step, because a media query does
  * not know how long the names are.

@@ -52,7 +52,7 @@ function Reach({ service }: { service: Service }) {
     <Card title={t.reach}>
       <div class="pad stack reach">
         {names.map((name) => (
-          <CopyableLine key={name} text={dnsName({ kind, name })} />
+          <CopyableLine long key={name} text={dnsName({ kind, name })} />
         ))}
         <CopyableLine long text={`curl ${shellQuote(url.replace("http://", ""))}`} />
         <p class="small faint">{isLabel(name) ? t.dnsAnswers(some(inDns.map(({ address }) => address))) : t.noLabel}</p>
