@@ -1,0 +1,40 @@
+/** docs/guides/troubleshooting.md has an entry for each warning, and quotes real error messages. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isPluginCode } from "../../core/warnings/warnings.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+const guide = readFileSync("docs/guides/troubleshooting.md", "utf8");
+const [warningEntries = "", errorEntries = ""] = guide.split("\n## Error messages\n");
+const source = readProductSource();
+
+/** A heading of the form "### `text`" that is followed by a paragraph. */
+const entryPattern = /(?<=^### `).+(?=`\n\n[^#])/gm;
+/** The first field of a constant of the type `WarningType`. */
+const codePattern = /(?<=: WarningType = \{\s*code: ")[^"]+/g;
+
+function readProductSource(): string {
+  const files = ["core", "plugins", "adapters"].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
+  );
+  const sources = files.filter((path) => path.endsWith(".ts") && !path.includes("node_modules"));
+  return sources.map((path) => readFileSync(path, "utf8")).join("\n");
+}
+
+describe("the troubleshooting guide", () => {
+  const codes = source.match(codePattern)!;
+
+  it("the troubleshooting guide has exactly one entry for each built-in warning code", () => {
+    const documented = warningEntries.match(entryPattern)!.filter((code) => !isPluginCode(code));
+    assert.deepEqual(documented.toSorted(), codes.toSorted());
+  });
+
+  it("each built-in warning code has a hyphen and no dot, unlike a check of doctor or a plugin's code", () => {
+    for (const code of codes) assert.match(code, /^[a-z0-9]+(-[a-z0-9]+)+$/);
+  });
+
+  it("each error message of the troubleshooting guide occurs in the product", () => {
+    const missing = errorEntries.match(entryPattern)!.filter((message) => !source.includes(message));
+    assert.deepEqual(missing, []);
+  });
+});
