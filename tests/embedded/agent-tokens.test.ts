@@ -170,7 +170,7 @@ describe("a server that issues agent tokens", () => {
   });
 
   it("the leader deletes the token of a server that has left, but not that of a stopped server or of a client", async () => {
-    await using at = await cluster();
+    await using at = await cluster({ autopilot: { cleanup_dead_servers: false } });
     const code = await at.joinCode(3);
     const startServer = async (node_name: string) => {
       const { cert_file, key_file } = at.files;
@@ -190,6 +190,13 @@ describe("a server that issues agent tokens", () => {
     await stopped.stop();
     await replaced.api.leave();
     assert.deepEqual(await waitFor(owners, (names) => !names.includes("replaced")), ["client", "first", "stopped"]);
+
+    await replaced.stop();
+    await using returned = await startServer("replaced");
+    await waitFor(
+      () => at.send("GET", "acl/token/self", undefined, returned.api.tokens.get("agent")),
+      ({ status }) => status === 200,
+    );
   });
 
   it("a server with issue_agent_tokens replaces its own deleted token, and keeps it from anonymous HTTP reads", async () => {

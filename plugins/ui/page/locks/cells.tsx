@@ -12,7 +12,9 @@ export function KeyCell({ claim }: { claim: Claim }) {
     <td class="max">
       <a class="name" href={keyHref(claim.path)}>
         <Icon name={claim.kind === "waiting" ? "pause" : "locks"} />
-        <span class="cut mono" title={displayName(claim.path)}>{displayName(claim.path)}</span>
+        <span class="cut mono" title={displayName(claim.path)}>
+          {displayName(claim.path)}
+        </span>
         {claim.kind !== "lock" && <span class="tag no-phone">{t[claim.kind](claim.limit)}</span>}
       </a>
     </td>
