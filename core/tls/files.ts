@@ -50,7 +50,7 @@ export async function loadCertificates(runtime: Ports, config: TlsConfig, agent:
   return { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
 }
 
-/** Like {@link loadCertificates}, but also rejects if a `verify_*` key lacks a file that it needs. */
+/** Like {@link loadCertificates}, but also rejects if a `verify_*` key lacks its files. */
 export async function loadFiles(runtime: Ports, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
   const isAutoEncrypted = agent.autoEncrypt.tls;
   const loaded = await loadCertificates(runtime, config, agent);

@@ -154,6 +154,9 @@ describe("limits of the web UI", needsChromium, () => {
         for (const width of [320, 800, 1440]) {
           await page.setViewportSize({ width, height: 900 });
           assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+          await page.waitForFunction(() =>
+            [...document.querySelectorAll("table")].every((table) => table.offsetWidth <= table.parentElement!.clientWidth),
+          );
         }
       };
       await sees(page, "invoice‹U+202E›gnp.exe‹U+200B›");

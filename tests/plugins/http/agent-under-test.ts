@@ -135,7 +135,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     }),
     changes: (options = {}) => iterateChanges(store, clock, options),
     discovered: () => [],
-    reload: async () => {},
+    reload: async () => [],
     leave: async () => {},
     notReadyReason: async () => undefined,
     tls: { serving: () => ({ verifyPeer: false }) },
