@@ -157,7 +157,7 @@ export class Agent implements AgentApi {
   readonly #warningReporter: WarningReporter;
   readonly #pauses: PauseDetector;
   #config: AgentConfig;
-  #reloading: Promise<void> = Promise.resolve();
+  #reloading: Promise<unknown> = Promise.resolve();
   #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
   #unfollowRuntimeWarnings: (() => void) | undefined;
@@ -341,10 +341,12 @@ export class Agent implements AgentApi {
    * `config-invalid`. Reloads run one after the other. Like a registration, a reload waits for
    * the catalog.
    */
-  reload(): Promise<void> {
+  async reload(): Promise<readonly string[]> {
     const reloaded = this.#reloading.then(() => this.#reload());
     this.#reloading = reloaded.catch((error: unknown) => this.#onReloadFailed(error));
-    return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
+    const restartKeys = await reloaded;
+    await this.#antiEntropy.sent(this.#localState.unsentKeys());
+    return restartKeys;
   }
 
   /** Reloads the configuration when its files change. Keeps the old one if a file is invalid. */
@@ -368,16 +370,16 @@ export class Agent implements AgentApi {
     });
   }
 
-  async #reload(): Promise<void> {
+  async #reload(): Promise<readonly string[]> {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
-    let ignoredKeys: readonly string[] = [];
+    let restartKeys: readonly string[] = [];
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      ignoredKeys = plan.ignored.map(keyOfField);
-      for (const key of ignoredKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      restartKeys = [...new Set(plan.ignored.map(keyOfField))];
+      for (const key of restartKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {
@@ -398,8 +400,9 @@ export class Agent implements AgentApi {
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
-    this.#onReloaded(ignoredKeys);
+    this.#onReloaded(restartKeys);
     await this.#role.reconfigure?.();
+    return restartKeys;
   }
 
   #onReloadFailed(error: unknown): void {
@@ -408,11 +411,11 @@ export class Agent implements AgentApi {
     this.warnings.raise(reloadFailed, cause);
   }
 
-  /** Called when the agent runs with its configuration files, except for `ignoredKeys`. */
-  #onReloaded(ignoredKeys: readonly string[]): void {
+  /** Called when the agent runs with its configuration files, except for `restartKeys`. */
+  #onReloaded(restartKeys: readonly string[]): void {
     this.warnings.clear(reloadFailed);
-    if (ignoredKeys.length === 0) this.warnings.clear(restartRequired);
-    else this.warnings.raise(restartRequired, `These settings have changed: ${ignoredKeys.join(", ")}`);
+    if (restartKeys.length === 0) this.warnings.clear(restartRequired);
+    else this.warnings.raise(restartRequired, `These settings have changed: ${restartKeys.join(", ")}`);
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
