@@ -85,7 +85,7 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 
 // Warnings.
 
-export { certExpiryWarningWindow, isSnapshotOverdue } from "../types/thresholds.ts";
+export { certExpiryWarningWindow } from "../types/thresholds.ts";
 export { noLeader } from "../warnings/network.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 

@@ -1,4 +1,4 @@
-/** The thresholds of warnings, which the agent's log, the web UI and `consul doctor` share. */
+/** The thresholds of warnings, which several parts of the agent share. */
 import type { Millis } from "./ids.ts";
 
 /** A server warns from the first share of its limit on, and refuses writes from the second. */
@@ -18,14 +18,3 @@ const hour: Millis = 3_600_000;
 export const certExpiryWarningWindow: Millis = 30 * 24 * hour;
 /** A certificate of auto_encrypt lives three days, and is renewed before it has this long left. */
 export const autoEncryptWarningWindow: Millis = 6 * hour;
-
-/** A snapshot is one interval old when the next begins, and that one needs time, too. */
-const snapshotAgeMax = { intervals: 2, graceSeconds: 60 } as const;
-
-/** Whether the last scheduled snapshot is older than its schedule explains. */
-export function isSnapshotOverdue({
-  ageSeconds,
-  intervalSeconds,
-}: Readonly<Record<"ageSeconds" | "intervalSeconds", number>>): boolean {
-  return ageSeconds > snapshotAgeMax.intervals * intervalSeconds + snapshotAgeMax.graceSeconds;
-}

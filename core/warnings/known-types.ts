@@ -2,11 +2,14 @@
  * Finds the types of this folder by their codes. Agents send each other only codes, so a member
  * cannot choose the advice that an operator reads.
  */
+import * as configuration from "./configuration.ts";
 import * as network from "./network.ts";
 import * as plugins from "./plugins.ts";
+import * as resources from "./resources.ts";
+import * as servers from "./servers.ts";
 import type { WarningType } from "./warnings.ts";
 
-const modules: readonly Readonly<Record<string, unknown>>[] = [network, plugins];
+const modules: readonly Readonly<Record<string, unknown>>[] = [configuration, network, plugins, resources, servers];
 
 const types = modules.flatMap((module) => Object.values(module)).filter(isWarningType);
 const typesByCode = new Map(types.map((type) => [type.code, type]));

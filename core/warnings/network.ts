@@ -5,6 +5,7 @@
  * as critical when it has a critical consequence, such as `servers-unreachable`.
  */
 import type { Millis } from "../types/ids.ts";
+import { serverCannotWrite } from "./resources.ts";
 import type { WarningType } from "./warnings.ts";
 
 /** For errors that no restart or election causes. */
@@ -337,7 +338,7 @@ export const noLeader: WarningType = {
   summary: "The cluster has no leader, so writes fail.",
   remedy: "Start the servers that are down. If a majority is lost for good, follow the guide to outage recovery.",
   delay: electionDelay,
-  causedBy: [serversUnreachable, bootstrapWaiting, voteRefused],
+  causedBy: [serversUnreachable, bootstrapWaiting, voteRefused, serverCannotWrite],
 };
 
 export const serverDown: WarningType = {

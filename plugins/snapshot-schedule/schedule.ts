@@ -18,7 +18,6 @@ import {
   type EpochMillis,
   formatDuration,
   hasErrorCode,
-  isSnapshotOverdue,
   type Logger,
   type Millis,
   messageOf,
@@ -123,7 +122,7 @@ export class Schedule {
   #updateWarning(ageSeconds: number | undefined): void {
     const { settings, warnings } = this.#options;
     const isLeading = this.#endTerm !== undefined;
-    const isOverdue = ageSeconds !== undefined && isSnapshotOverdue({ ageSeconds, intervalSeconds: settings.interval / 1000 });
+    const isOverdue = ageSeconds !== undefined && ageSeconds * 1000 > snapshotAgeMax(settings.interval);
     if (!isLeading || (this.#error === "" && !isOverdue)) {
       warnings.clear(scheduledSnapshotsFailing);
       return;
@@ -281,4 +280,9 @@ export class Schedule {
   #secondsSince(time: EpochMillis): number {
     return Math.max(0, Math.floor((this.#options.runtime.clock.wall() - time) / 1000));
   }
+}
+
+/** A snapshot is one interval old when the next begins, and that one needs time, too. */
+function snapshotAgeMax(interval: Millis): Millis {
+  return 2 * interval + 60_000;
 }

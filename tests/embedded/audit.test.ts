@@ -174,7 +174,11 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     const value = "hunter2-hunter2";
     const token = await send(client, "PUT /v1/acl/token", {});
     const session = await send(client, "PUT /v1/session/create", { Node: "s" });
-    const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Session: session.ID, Token: token.SecretID });
+    const query = await send(client, "POST /v1/query", {
+      Service: { Service: "pg" },
+      Session: session.ID,
+      Token: token.SecretID,
+    });
     const secret = token.SecretID;
     assert.ok(secret && session.ID && query.ID, JSON.stringify([token, session, query]));
 

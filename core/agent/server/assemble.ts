@@ -35,7 +35,6 @@ import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
 import { ServerCallMetrics } from "./call-metrics.ts";
 import { createServerClusterApi } from "./cluster.ts";
-import { ClusterWarnings } from "./cluster-warnings.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";
@@ -44,6 +43,7 @@ import type { createRpcListener } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { PeerRequests } from "./peer-requests.ts";
+import { PeerWarnings } from "./peer-warnings.ts";
 import { StateMachine } from "./raft/fsm.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -125,8 +125,8 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   });
   const { warnings, onFullSyncNeeded: onReconnected } = options;
   const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
-  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
-  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, clusterWarnings };
+  const peerWarnings = new PeerWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, peerWarnings };
 }
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
@@ -234,7 +234,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     requests,
     requestLimiter,
     refusals,
-    isolationReason: () => consensus.clusterWarnings.isolationReason,
+    isolationReason: () => consensus.peerWarnings.isolationReason,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>

@@ -35,11 +35,11 @@ import type { AutopilotOperations } from "./autopilot.ts";
 import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
 import { decodeRequest } from "./peer-requests.ts";
+import { updateRaftWarnings } from "./raft-warnings.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
 import { serverStats } from "./stats.ts";
-import { updateRaftWarnings } from "./warnings.ts";
 
 export function createServer(options: RoleOptions, network: ServerNetwork | undefined): Role {
   return new Server(options, network);
@@ -303,9 +303,9 @@ class Server implements Role {
   }
 
   updateWarnings(): void {
-    const { gossipWarnings, clusterWarnings, datacenters } = this.#components;
+    const { gossipWarnings, peerWarnings, datacenters } = this.#components;
     gossipWarnings.update();
-    if (!this.#isLeaving) clusterWarnings.update();
+    if (!this.#isLeaving) peerWarnings.update();
     this.#datacenterWarnings.set(datacenters.checkReachability());
   }
 
@@ -327,7 +327,7 @@ class Server implements Role {
       if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [...vacated] });
     }
     const servers = members.servers();
-    this.#components.clusterWarnings.onServers(servers);
+    this.#components.peerWarnings.onServers(servers);
     for (const { id, address, reachable } of servers)
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);

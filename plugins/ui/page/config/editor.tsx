@@ -144,7 +144,8 @@ function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: s
 /** Consul answers a wrong definition with 400 or 500, and its text is the explanation. */
 function SaveError({ error }: { error: unknown }) {
   const explained = explainError(error);
-  const isVerdict = [400, 500].includes(statusOf(error) ?? 0) && !/No cluster leader|rpc error getting client/.test(explained.details);
+  const isVerdict =
+    [400, 500].includes(statusOf(error) ?? 0) && !/No cluster leader|rpc error getting client/.test(explained.details);
   return (
     <div class="banner crit" role="alert">
       <HealthIcon health="crit" />

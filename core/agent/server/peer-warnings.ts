@@ -35,7 +35,7 @@ const oldConnectionMax: Millis = 20_000;
 /** Messages that a leader sent before it stopped may arrive this long after its link has failed. */
 const lateMessageMax: Millis = 1000;
 
-export interface ClusterWarningsOptions {
+export interface PeerWarningsOptions {
   readonly clock: Pick<Clock, "monotonic">;
   readonly warnings: WarningSink;
   readonly nodeId: NodeId;
@@ -48,15 +48,15 @@ export interface ClusterWarningsOptions {
   readonly onReconnected: () => void;
 }
 
-export class ClusterWarnings {
-  readonly #options: ClusterWarningsOptions;
+export class PeerWarnings {
+  readonly #options: PeerWarningsOptions;
   readonly #group: WarningGroup;
   /** The other servers that gossip knows, with any status. */
   #others: readonly ServerMember[] = [];
   /** Since when this server has been without a leader that it can reach. */
   #leaderlessSince: Millis | undefined;
 
-  constructor(options: ClusterWarningsOptions) {
+  constructor(options: PeerWarningsOptions) {
     this.#options = options;
     this.#group = new WarningGroup(options.warnings);
   }
