@@ -247,7 +247,7 @@ export { filterBudget } from "../limits/step-budget.ts";
 export { type SharedTurns, Turns } from "../limits/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";
 export { jsonBodyLimits } from "../limits/work-limits.ts";
-export { repairApi } from "../plugin/plugin.ts";
+export { gaugeEmitters, repairApi } from "../plugin/plugin.ts";
 export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
   type FileStore,
@@ -261,7 +261,14 @@ export {
   shuffle,
 } from "../ports/mod.ts";
 export { compareAsUtf8 } from "../types/bytes.ts";
-export { badRequest, rejected } from "../types/errors.ts";
+export { badRequest, isServerOutageError, rejected } from "../types/errors.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
+export { WarningGroup } from "../warnings/group.ts";
+export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
+
+// The audit log.
+
+export { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
+export { errorCodeOf } from "../types/errors.ts";

@@ -7,7 +7,9 @@
  * - At a server, `limits.request_limits` applies, too (server/request-limiter.ts).
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
+
 import type { AgentTokensApi } from "../api/acl.ts";
+import { auditCommand } from "../api/audit.ts";
 import type {
   BlockingOptions,
   CachedResult,
@@ -27,6 +29,7 @@ import { RefusalLog } from "../limits/refusal-log.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Counter, Logger, Metrics } from "../ports/telemetry.ts";
 import { AgentError } from "../types/errors.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import type { Reboot } from "./local/reboot.ts";
 import type { RequestAdmission } from "./role.ts";
 
@@ -37,6 +40,7 @@ export interface AgentStoreOptions {
   readonly limits: () => AgentConfig["limits"];
   readonly requestLimiter?: RequestAdmission | undefined;
   readonly logger: Pick<Logger, "log">;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
@@ -60,7 +64,8 @@ export class AgentStore implements StoreApi {
   readonly #calls: Counter;
   readonly #exceeded: Counter;
 
-  constructor({ store, clock, limits, requestLimiter, logger, metrics, tokens, reboot, onSessionCreated }: AgentStoreOptions) {
+  constructor(options: AgentStoreOptions) {
+    const { store, clock, limits, requestLimiter, logger, warnings, metrics, tokens, reboot, onSessionCreated } = options;
     this.#onSessionCreated = onSessionCreated;
     this.#store = store;
     this.#tokens = tokens;
@@ -68,7 +73,7 @@ export class AgentStore implements StoreApi {
     this.#clock = clock;
     this.#limits = limits;
     this.#requestLimiter = requestLimiter;
-    this.#refusals = new RefusalLog(clock, logger);
+    this.#refusals = new RefusalLog(clock, logger, warnings);
     this.#calls = metrics.counter("client.rpc");
     this.#exceeded = metrics.counter("client.rpc.exceeded");
     this.#limit = new RateLimit(limits().rpcMaxBurst, clock.monotonic());
@@ -116,7 +121,8 @@ export class AgentStore implements StoreApi {
       this.#take();
       this.#requestLimiter?.admitCommand(command.kind);
       const sent = this.#withToken(options);
-      return command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
+      const written = command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
+      return auditCommand(options, command, written);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -167,10 +173,8 @@ export class AgentStore implements StoreApi {
     this.#calls.add(1);
     if (limit.take(this.#clock.monotonic(), rpcRate, rpcMaxBurst)) return;
     this.#exceeded.add(1);
-    this.#refusals.log("Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst", {
-      rate: rpcRate,
-      burst: rpcMaxBurst,
-    });
+    const message = "Refusing requests beyond this agent's rate limit. Raise limits.rpc_rate or limits.rpc_max_burst";
+    this.#refusals.log(message, { rate: rpcRate, burst: rpcMaxBurst }, "limits.rpc_rate");
     throw new AgentError("rate-limited", { message: "RPC rate limit exceeded" });
   }
 }

@@ -25,11 +25,13 @@ import type { AutopilotApi } from "./autopilot.ts";
 import type { CacheApi } from "./cache.ts";
 import type { ChangesOptions } from "./changes.ts";
 import type { ClusterApi } from "./cluster.ts";
+import type { ClusterWarningsApi } from "./cluster-warnings.ts";
 import type { AutoJoinResult } from "./discovery.ts";
 import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { PluginStatus } from "./plugins.ts";
+import type { RequestsApi } from "./requests.ts";
 import type { StoreApi } from "./store.ts";
 
 /**
@@ -58,6 +60,8 @@ export interface AgentApi {
   readonly cache: CacheApi;
   /** @unstable */
   readonly cacheBudget?: CacheBudget;
+  /** @unstable */
+  readonly requests: RequestsApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;
@@ -68,6 +72,8 @@ export interface AgentApi {
   readonly autopilot: AutopilotApi;
   /** The current problems of this agent. Built-in features raise their own here. */
   readonly warnings: WarningSink & { list(): readonly Warning[] };
+  /** The current problems of all agents of this datacenter. */
+  readonly clusterWarnings: ClusterWarningsApi;
   /**
    * Yields the changes of the catalog, each once and in order, until the agent stops. A reader that
    * falls too far behind gets a `reset`, the state, and `ready` (docs/guides/changes.md). Throws
@@ -77,9 +83,10 @@ export interface AgentApi {
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
    * Reads the configuration sources again, and applies the changes that are allowed at run time.
-   * Rejects with `config-invalid`.
+   * Resolves with the keys of the changed settings that need a restart. Rejects with
+   * `config-invalid`.
    */
-  reload(): Promise<void>;
+  reload(): Promise<readonly string[]>;
   /**
    * Leaves the cluster gracefully, then shuts the agent down. Resolves after the agent has left.
    * Rejects with `rejected` if the remaining servers could not go on without this one. The agent

@@ -23,6 +23,7 @@ import type { ConfigSources } from "../config/load.ts";
 import type { Settings } from "../config/schema/decode.ts";
 import type { Capability, Runtime } from "../ports/mod.ts";
 import type { Logger, MetricListener } from "../ports/telemetry.ts";
+import type { AuditEvent } from "../types/audit.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Hooks } from "./hooks.ts";
@@ -134,6 +135,15 @@ export const addressSources: ExtensionPoint<AutoJoinSourceFactory> = { name: "ad
 
 /** Adds a listener that the agent calls with every measurement that passes its filters. */
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
+
+/** Records one event. Rejects if it drops the event, and never throws. */
+export type AuditSink = (event: AuditEvent) => Promise<void>;
+
+/** The agent calls each sink after every write and every denied request. */
+export const auditSinks: ExtensionPoint<AuditSink> = { name: "audit-sinks" };
+
+/** Adds a function that the agent calls once a second, to update gauges. It must not throw. */
+export const gaugeEmitters: ExtensionPoint<() => void> = { name: "gauge-emitters" };
 
 /** `agent.on(node)` of an embedded agent uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };

@@ -16,6 +16,7 @@ import { GossipDriver } from "../swim/driver.ts";
 import { Keyring } from "../swim/keyring.ts";
 import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
+import type { Reachability } from "../swim/swim.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
 import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";
@@ -113,10 +114,17 @@ export interface Pool {
   probeNow(name: string): void;
   /** False while other members are alive, and none has probed this one at its present address. */
   isAddressAccepted(): boolean;
+  /** Undefined before the start, and once this member leaves, because nobody probes it then. */
+  reachability(): Reachability | undefined;
   /** Sends an event to all members; each receives it once. Rejects with `too-large`. */
   userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void>;
   /** Asks one member. Never rejects. */
   call(member: string, request: Bytes): Promise<CallOutcome>;
+  /**
+   * Sends a message of a few hundred bytes to some members, which get the event `direct`. It is not
+   * gossiped, and may be lost or arrive twice. It goes over TCP while UDP seems to be blocked.
+   */
+  sendDirect(to: readonly Member[], payload: Bytes): void;
   /** Asks all members. Resolves to their answers when the time is up, or when all have answered. */
   query(name: string, payload: Bytes | undefined, options?: QueryOptions): Promise<readonly NodeResponse[]>;
   /**
@@ -214,8 +222,8 @@ class GossipPool implements Pool {
     this.#keyring = options.keyring ?? new Keyring();
     this.#serfLogger = options.logger.child(`serf.${options.kind}`);
     this.#swimLogger = options.logger.child(`memberlist.${options.kind}`);
-    this.#swimMetrics = new SwimMetrics(options.metrics);
-    this.#serfMetrics = new SerfMetrics(options.metrics);
+    this.#swimMetrics = new SwimMetrics(options.metrics, options.kind);
+    this.#serfMetrics = new SerfMetrics(options.metrics, options.kind);
     const { onCall } = options;
     this.#calls = new MemberCalls({
       ...options,
@@ -393,6 +401,10 @@ class GossipPool implements Pool {
     return this.#running().swim.wasProbed || this.#alive().size === 0;
   }
 
+  reachability(): Reachability | undefined {
+    return this.#knownAtLeave === undefined ? this.#machine?.swim.reachability : undefined;
+  }
+
   async userEvent(name: string, payload: Bytes, coalesce: boolean): Promise<void> {
     const machine = this.#running();
     const bytesMax = this.#options.serf?.userEventBytesMax ?? serfDefaults.userEventBytesMax;
@@ -429,6 +441,16 @@ class GossipPool implements Pool {
     return this.#stopped ? Promise.resolve({ kind: "unreached" }) : this.#calls.call(member, request);
   }
 
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    const machine = this.#running();
+    this.#feed({ kind: "direct", to, payload });
+    const isUdpBlocked = machine.swim.reachability.recentProbes.at(-1)?.isTcpOnly === true;
+    if (this.#stopped || !isUdpBlocked) return;
+
+    const message = machine.encodeDirect(payload);
+    for (const { address, port } of to) void this.#driver.sendUserByStream({ host: address, port }, message);
+  }
+
   async keys(operation: KeyOperation, key: Bytes = emptyBytes, options: QueryOptions = {}): Promise<KeySummary> {
     const members = this.#aliveNames();
     const name = [...keyOperationsByQueryName].find(([, known]) => known === operation)?.[0] as string;
@@ -462,7 +484,10 @@ class GossipPool implements Pool {
   emitMetrics(): void {
     if (this.#machine === undefined) return;
     this.#serfMetrics.onQueues(this.#machine.queueLengths);
-    this.#swimMetrics.onHealthScore(this.#machine.swim.healthScore);
+    const { swim } = this.#machine;
+    this.#swimMetrics.onHealthScore(swim.healthScore);
+    this.#swimMetrics.queuedBroadcasts.observe(swim.queueLength);
+    this.#swimMetrics.onMembers(swim);
   }
 
   stats(): Readonly<Record<string, string>> {

@@ -17,13 +17,16 @@ const builtInFeatures = [
 ];
 /** These plugins can be deleted, too, and use only what `proconsul/unstable` exports. */
 const publicOnly = ["follow", "exec", "telemetry", "snapshot-schedule", "kubernetes-sync"];
+/** These use only the stable interface, `proconsul/plugin`, so they come after its adapter. */
+const stableOnly = ["audit"];
 const optional = [...builtInFeatures, ...publicOnly];
 
 const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
     ["core/ports/clock.ts", "core/ports/memory.ts", "core/ports/telemetry.ts"],
-    ["core/limits", "core/warnings"],
+    ["core/warnings"],
+    ["core/limits"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
     ["core/time", "core/limits/metered-handshake.ts", "core/schema"],
     ["core/limits/response-budget.ts", "core/dns", "core/hcl", "core/connect"],
@@ -56,10 +59,10 @@ const layers = {
   ],
   agent: [
     ["core/agent/acl", "core/agent/checks"],
-    ["core/agent/cache", "core/agent/events", "core/agent/members"],
+    ["core/agent/cache", "core/agent/events", "core/agent/members", "core/agent/requests"],
     ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
     ["core/agent/client", "core/agent/server/raft", "core/agent/server/subscriptions"],
-    ["core/agent/server"],
+    ["core/agent/server", "core/agent/cluster-warnings"],
     ["core/agent"],
   ],
   plugins: [
@@ -73,6 +76,7 @@ const layers = {
     ["adapters/plugin/support"],
     ["adapters/plugin/extensions"],
     ["adapters/plugin"],
+    stableOnly.map((name) => `plugins/${name}`),
     ["adapters/node-api/http-connection", "adapters/client/fetch"],
     ["adapters/node-api"],
     ["adapters/compose/loading", "adapters/compose/build", "adapters/client/node-http"],
@@ -83,4 +87,4 @@ const layers = {
   ],
 };
 
-module.exports = { layers, optional, publicOnly };
+module.exports = { layers, optional, publicOnly, stableOnly };

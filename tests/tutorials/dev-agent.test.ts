@@ -29,7 +29,7 @@ describe("consul agent -dev", () => {
     assert.match(agent.output, new RegExp(`\\n {9}Proconsul: '[\\w.-]+'\\n {12}Web UI: http://127.0.0.1:${http}/ui/\\n`));
     assert.match(
       agent.output,
-      /\n==> Log data will now stream in as it occurs:\n\n {4}\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z \[(INFO|WARN|DEBUG)\] {1,2}agent/,
+      /\n==> Log data will now stream in as it occurs:\n\n\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z \[(INFO|WARN|DEBUG)\] {1,2}agent/,
     );
     assert.match(agent.output, /entering follower state: [\s\S]*entering candidate state: [\s\S]*election won: tally=1\n/);
     assert.match(agent.output, /\[INFO\] {2}agent\.server: cluster leadership acquired/);
@@ -48,7 +48,7 @@ describe("consul agent -dev", () => {
     const { stdout } = await agent.consul(["members", "-detailed"]);
     assert.match(
       stdout,
-      /acls=0,ap=default,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
+      /acls=0,ap=default,build=1\.21\.4:,dc=dc1,ft_fs=1,ft_si=1,id=[0-9a-f-]{36},port=\d+,proconsul=[\w.-]+,proconsul_start=\d+,proconsul_warnings=1,raft_vsn=3,role=consul,segment=<all>,vsn=2,vsn_max=3,vsn_min=2,wan_join_port=\d+/,
     );
   });
 

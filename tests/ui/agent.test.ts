@@ -41,16 +41,40 @@ describe("a server with TLS and ACLs", needsChromium, () => {
       await sees(card(page, "Requests").locator("dd").first(), /^(?!0\/s)[\d.]+\/s$/);
       await sees(card(page, "Memory"), /^Data takes \d+ % of its limit/);
       const certificate = (name: string) => card(page, "Certificates").getByRole("listitem").filter({ hasText: name });
-      await certificate("Agent certificate").filter({ hasText: "expires in 9 days" }).locator(".h.warn").waitFor();
+      await sees(certificate("Agent certificate"), "expires in 9 days");
       await Promise.all([page.waitForResponse(/connect\/ca\/roots/), page.reload()]);
       assert.deepEqual(await agent.json("/v1/connect/ca/roots?existing"), { ActiveRootID: "", TrustDomain: "", Roots: [] });
       await agent.json("/v1/connect/ca/roots");
       await page.reload();
-      await certificate("Service mesh root CA").locator(".h.ok").waitFor();
+      await certificate("Service mesh root CA").waitFor();
       await sees(card(page, "Releases"), `Proconsul ${proconsulVersion}`);
       await put("kv/written");
       await sees(card(page, "Commit time").locator("dd"), /^[\d.]+ ms$/);
       await accessible(page);
+    }));
+
+  it("the Agent page shows the busiest callers by node, token and operation", async () => {
+    for (let count = 0; count < 50; count++) await put("kv/busy");
+    await visitWith(managementSecret, "agent", {}, async (page) => {
+      const callers = card(page, "Busiest callers");
+      await sees(callers, /^first 127\.0\.0\.1/);
+      await callers.getByText("Token", { exact: true }).click();
+      await sees(callers, /Token [\da-f-]{36}/);
+      await callers.getByText("Operation", { exact: true }).click();
+      await sees(callers, "PUT /v1/kv/");
+      assert.ok(!(await page.content()).includes(managementSecret));
+      await accessible(page);
+    });
+  });
+
+  it("the Events page lists the restore of a snapshot while it is open", () =>
+    visitWith(managementSecret, "events", {}, async (page) => {
+      await heading(page, "Events");
+      const address = `http://127.0.0.1:${agent.ports.http}/v1/snapshot`;
+      const headers = { "X-Consul-Token": managementSecret };
+      const body = await (await fetch(address, { headers })).arrayBuffer();
+      await fetch(address, { method: "PUT", headers, body });
+      await page.getByRole("listitem").filter({ hasText: "A snapshot was restored." }).locator("time").waitFor();
     }));
 
   it("the Agent page streams the log as plain text, searches it and marks the gap after a pause", () =>

@@ -9,7 +9,7 @@
 import { type AclApi, disabledAclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { AutopilotApi } from "../../api/autopilot.ts";
-import type { InternalClusterApi } from "../../api/cluster.ts";
+import type { InternalClusterApi, Member } from "../../api/cluster.ts";
 import type { StoreApi } from "../../api/store.ts";
 import { RemoteSnapshotApi } from "../../archive/remote.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
@@ -25,10 +25,13 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
+import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { Members } from "../members/members.ts";
 import type { Role, RoleOptions } from "../role.ts";
 import { ClientCluster } from "./cluster.ts";
+import { ServerWarnings } from "./server-warnings.ts";
 import { ClientRpcStack } from "./servers.ts";
 
 export class Client implements Role {
@@ -51,6 +54,8 @@ export class Client implements Role {
   readonly #members: Members;
   readonly #servers: ClientRpcStack;
   readonly #cluster: ClientCluster;
+  readonly #gossipWarnings: GossipWarnings;
+  readonly #serverWarnings: ServerWarnings;
 
   constructor(options: RoleOptions) {
     const { runtime, config, currentConfig, cacheBudget } = options;
@@ -69,7 +74,7 @@ export class Client implements Role {
           return secured.connect(to, how);
         },
       },
-      responses: createResponseBudget("responses", runtime, logger),
+      responses: createResponseBudget("responses", runtime, logger, options.warnings),
       clock,
       random: random.fork("client"),
       logger,
@@ -87,8 +92,10 @@ export class Client implements Role {
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
     const checkServers = () => servers.checkAvailability(config.datacenter);
+    const outageCause = () => servers.connectionFailures()[0]?.error;
+    const resolverOptions = { ...runtime, config, fetch, checkServers, outageCause, cacheBudget };
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, checkServers, cacheBudget }), options.denials)
+      ? aclFromResolver(new MeasuredResolver(new RemoteResolver(resolverOptions), runtime), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };
@@ -114,10 +121,23 @@ export class Client implements Role {
     const transfer = () => options.extensions(leadershipTransfers)[0];
     this.#cluster = new ClientCluster({ clock, config, logger, members, servers, transfer });
     this.cluster = this.#cluster.api;
+    this.#gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings: options.warnings, members });
+    this.#serverWarnings = new ServerWarnings({
+      warnings: options.warnings,
+      datacenter: config.datacenter,
+      tls: options.tls,
+      servers,
+      cluster: this.#cluster,
+      onReconnected: options.onFullSyncNeeded,
+    });
   }
 
   fireEvent(name: string, payload: Bytes, where: { readonly datacenter?: string; readonly token?: string }): Promise<void> {
     return this.#servers.store.fireEvent(name, payload, where);
+  }
+
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    this.#members.lan?.sendDirect(to, payload);
   }
 
   async start(): Promise<void> {
@@ -155,6 +175,11 @@ export class Client implements Role {
 
   emitMetrics(): void {
     this.#members.emitMetrics();
+  }
+
+  updateWarnings(): void {
+    this.#gossipWarnings.update();
+    this.#serverWarnings.update();
   }
 
   stats(): Readonly<Record<string, StringMap>> {

@@ -1,14 +1,18 @@
-/** /v1/agent/warnings: the current problems of this agent. Consul lacks this route. */
+/**
+ * /v1/agent/warnings has the current problems of this agent, and /v1/agent/members/warnings those
+ * of all agents of its datacenter. Consul lacks both routes.
+ */
 import { uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
+import type { NodeWarnings } from "../../../core/api/cluster-warnings.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
-import { agentRead, callerOf } from "../access.ts";
+import { aclFilteredHeaders, agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
-import type { Route } from "../extension.ts";
-import { isPretty } from "../query.ts";
-import { type HttpReply, jsonReply } from "../reply.ts";
+import type { HttpReply, Route } from "../extension.ts";
+import { isPretty, readToken } from "../query.ts";
+import { jsonReply } from "../reply.ts";
 import type { HttpRequest } from "../route.ts";
 
 export function agentWarningsRoute({ agent }: ApiContext): Route {
@@ -37,6 +41,34 @@ function withoutDetails(warnings: readonly Warning[]): readonly Warning[] {
   const shown = warnings.filter(({ code, severity }) => severity === "critical" && !isPluginCode(code));
   const byCode = new Map(shown.map((warning) => [warning.code, { ...warning, subject: "", cause: "" }]));
   return [...byCode.values()];
+}
+
+export function memberWarningsRoute(context: ApiContext): Route {
+  const handle = (request: HttpRequest) => memberWarnings(context, request);
+  return { path: "/v1/agent/members/warnings", methods: ["GET"], needs: "inside", handle };
+}
+
+async function memberWarnings({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const caller = await callerOf(agent, request);
+  const { nodes, unsupported, unknown, error, isFiltered } = await agent.clusterWarnings.list(caller, readToken(request));
+  const body = {
+    Nodes: nodes.map((node) => nodeFields(node, agent.config.nodeName)),
+    Unsupported: unsupported,
+    Unknown: unknown,
+    Error: error,
+  };
+  return jsonReply(jsonInInsertionOrder(body), isPretty(request, agent), 200, aclFilteredHeaders(caller, isFiltered));
+}
+
+function nodeFields({ node, isServer, outOfDateReason, warnings }: NodeWarnings, localNode: string) {
+  return {
+    Node: node,
+    Local: node === localNode,
+    Server: isServer,
+    HealthOutOfDate: outOfDateReason !== "",
+    OutOfDateReason: outOfDateReason,
+    Warnings: warnings.map(warningFields),
+  };
 }
 
 export function warningFields({ code, severity, summary, subject, cause, remedy, since, consequences }: Warning) {

@@ -12,6 +12,7 @@ import {
   presenceFlagSchema,
   queryParameter,
   requestBodySpec,
+  responseHeader,
   textResponse,
 } from "../operation.ts";
 import { coordinate, maybeTime } from "../records.ts";
@@ -59,6 +60,26 @@ const self = object({
   Meta: stringMap,
 });
 
+const callers = object({
+  Seconds: [integer, "The time that the counts cover. It ends now, and is 60 to 120 s once the agent has run for a minute."],
+  Requests: [integer, "The number of all requests in that time."],
+  Sources: list(
+    object({
+      Address: [string, "An IP address, `unix-socket` or `in-process`."],
+      Nodes: [list(string), "The members that advertise this address."],
+      Requests: integer,
+    }),
+  ),
+  Tokens: list(
+    object({
+      AccessorID: [string, "Empty for the tokens that are invalid or could not be checked."],
+      Description: string,
+      Requests: integer,
+    }),
+  ),
+  Operations: list(object({ Operation: [string, "An HTTP method with its route, or an RPC method."], Requests: integer })),
+});
+
 const plugin = object({
   Name: [string, "The plugin's name, or the path of a module that could not be loaded."],
   State: [
@@ -80,6 +101,25 @@ export const warning = object({
   Remedy: [string, "How to fix it."],
   Since: time,
   Consequences: [list(string), "The codes of the current problems that this one causes, and that are not listed."],
+});
+
+const memberWarnings = object({
+  Nodes: [
+    list(
+      object({
+        Node: string,
+        Local: [boolean, "True for the agent that answers."],
+        Server: boolean,
+        HealthOutOfDate: [boolean, "True if the agent cannot update the catalog, which so has old results of its checks."],
+        OutOfDateReason: [string, "The summary of the warning that causes this. Otherwise empty."],
+        Warnings: [list(warning), "`Subject`, `Cause` and `Consequences` are empty where the details are not available."],
+      }),
+    ),
+    "The live agents that have warnings, by name.",
+  ],
+  Unsupported: [list(string), "The live agents that report no warnings, because they run Consul or Proconsul 1.0.0-rc.2."],
+  Unknown: [list(string), "The live agents whose warnings could not be read."],
+  Error: [string, "Why the warnings of `Unknown` could not be read. Otherwise empty."],
 });
 
 const toRead = "`agent:read` for the agent's node.";
@@ -138,7 +178,14 @@ export const agentTopic: OperationGroup = {
       ],
       responses: emptyOkResponses,
     },
-    "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, responses: emptyOkResponses },
+    "PUT /v1/agent/reload": {
+      summary: "Reload the configuration",
+      acl: toWrite,
+      uses: [
+        responseHeader("X-Consul-Restart-Required", string, "The changed settings that need a restart, separated by commas."),
+      ],
+      responses: emptyOkResponses,
+    },
     "PUT /v1/agent/token/{kind}": {
       summary: "Set a token of the agent",
       acl: toWrite,
@@ -274,6 +321,11 @@ export const diagnosticsTopic: OperationGroup = {
       uses: [queryParameter("node", string, "Selects one member."), wan],
       responses: { 200: jsonResponse(evidence, "The recent accusations, oldest first.") },
     },
+    "GET /v1/agent/callers": {
+      summary: "List the busiest callers",
+      acl: `${toRead} The names of nodes need \`node:read\`, and the descriptions of tokens \`acl:read\`.`,
+      responses: { 200: jsonResponse(callers, "Up to 20 sources, tokens and operations, each with the busiest first.") },
+    },
     "GET /v1/agent/plugins": {
       summary: "List plugins",
       acl: toRead,
@@ -283,6 +335,12 @@ export const diagnosticsTopic: OperationGroup = {
       summary: "List the agent's warnings",
       acl: `${toRead} While the agent cannot check tokens, anyone gets its own critical warnings, without subjects and causes.`,
       responses: { 200: jsonResponse(list(warning), "The current problems of this agent, the most important one first.") },
+    },
+    "GET /v1/agent/members/warnings": {
+      summary: "List the warnings of all agents",
+      description: "Covers this agent's datacenter, and needs no leader. It changes no health status.",
+      acl: "`node:read` for each node. The details of a warning need `agent:read`, and only this agent and servers give them.",
+      responses: { 200: jsonResponse(memberWarnings, "The agents that have warnings, and those about which nothing is known.") },
     },
     "GET /v1/agent/host": {
       summary: "Read facts about the machine",

@@ -1,5 +1,4 @@
-/** Reads the answer of /v1/agent/metrics, and rates the agent's memory and certificates. */
-import { autoEncryptWarningWindow, certExpiryWarningWindow, memoryUsageThresholds } from "../../../core/types/thresholds.ts";
+/** Reads the answer of /v1/agent/metrics. */
 
 interface Aggregate {
   readonly Name: string;
@@ -52,19 +51,13 @@ export function commitTime({ Samples }: Metrics): { readonly mean: number; reado
 export interface MemoryUse {
   readonly usedBytes: number;
   readonly limitBytes: number;
-  readonly state: "ok" | "near-limit" | "full";
 }
 
 /** Undefined for an agent without a limit for its data: a client agent, or Consul. */
 export function memoryUse(metrics: Metrics): MemoryUse | undefined {
   const [usedBytes, limitBytes] = [gaugeOf(metrics, "memory.used_bytes"), gaugeOf(metrics, "memory.limit_bytes")];
   if (usedBytes === undefined || !limitBytes) return undefined;
-  const share = usedBytes / limitBytes;
-  return {
-    usedBytes,
-    limitBytes,
-    state: share >= memoryUsageThresholds.full ? "full" : share >= memoryUsageThresholds.warning ? "near-limit" : "ok",
-  };
+  return { usedBytes, limitBytes };
 }
 
 export interface CertificateExpiry {
@@ -72,19 +65,13 @@ export interface CertificateExpiry {
   readonly name: "cert" | "https_cert" | "ca" | "https_ca" | "connect_ca";
   /** Milliseconds until it expires. Negative if it has. */
   readonly left: number;
-  readonly state: "valid" | "expiring" | "expired";
-}
-
-function rateCertificate(name: CertificateExpiry["name"], left: number, usesAutoEncrypt = false): CertificateExpiry {
-  const notice = name === "cert" && usesAutoEncrypt ? autoEncryptWarningWindow : certExpiryWarningWindow;
-  return { name, left, state: left <= 0 ? "expired" : left <= notice ? "expiring" : "valid" };
 }
 
 /** The certificates that the agent reports. Consul 1.8 reports none. */
-export function certificateExpiries(metrics: Metrics, usesAutoEncrypt: boolean): CertificateExpiry[] {
+export function certificateExpiries(metrics: Metrics): CertificateExpiry[] {
   return (["cert", "https_cert", "ca", "https_ca"] as const).flatMap((name) => {
     const seconds = gaugeOf(metrics, `agent.tls.${name}.expiry`);
-    return seconds === undefined ? [] : [rateCertificate(name, seconds * 1000, usesAutoEncrypt)];
+    return seconds === undefined ? [] : [{ name, left: seconds * 1000 }];
   });
 }
 
@@ -96,5 +83,5 @@ export interface CaRoots {
 /** The active root of the service mesh, if there is one. `now` is in milliseconds since 1970. */
 export function activeRootExpiry(roots: CaRoots | null | undefined, now: number): CertificateExpiry[] {
   const root = roots?.Roots?.find(({ Active }) => Active);
-  return root ? [rateCertificate("connect_ca", Date.parse(root.NotAfter) - now)] : [];
+  return root ? [{ name: "connect_ca", left: Date.parse(root.NotAfter) - now }] : [];
 }

@@ -393,8 +393,9 @@ Connect and config entries:
 Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
-  log_json: Changes the format of the log to one JSON object per line. On standard output these lines are
-    indented, and the messages of the start remain plain text. The files of `log_file` hold only JSON.
+  log_json: Changes the format of the log to one JSON object per line. This includes the banner, errors
+    during the start, and what plugins print with `console.log`. Only the flag can apply to a configuration file that cannot be
+    parsed. Complaints about the command line or the environment remain plain text.
   log_file: Also writes the log to files. The value is a directory, or a path from which the names of
     the files are made.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
@@ -402,6 +403,21 @@ Logs:
   log_rotate_max_files: How many older log files are kept. 0 keeps all, and a negative number none.
   enable_syslog: Also sends the log to the machine's syslog daemon. It needs Linux.
   syslog_facility: The facility under which `enable_syslog` logs, such as `DAEMON` or `LOCAL0`.
+
+The audit log:
+  audit.enabled: Records each write and each denied request in [the audit log](../guides/audit-log.md).
+    It needs at least one sink.
+  audit.rpc_enabled: Whether a server also records the calls of other agents on its server port.
+  audit.sink.*.name: The name of the sink in warnings. The default is the label of its block.
+  audit.sink.*.type: Only `file`, which is the default.
+  audit.sink.*.format: Only `json`, which is the default.
+  audit.sink.*.path: The file to write. With rotation, each file has a timestamp before its extension.
+  audit.sink.*.delivery_guarantee: Only `best-effort`, which is the default. Entries that cannot be
+    written are dropped and counted.
+  audit.sink.*.mode: The octal mode of new files. The default is `0600`.
+  audit.sink.*.rotate_bytes: The size at which a new file is started. 0 means no limit.
+  audit.sink.*.rotate_duration: The age at which a new file is started. By default there is no limit.
+  audit.sink.*.rotate_max_files: How many older files are kept. 0 keeps all.
 
 Telemetry:
   telemetry.prometheus_retention_time: How long `/v1/agent/metrics?format=prometheus` shows a metric
@@ -415,7 +431,8 @@ Telemetry:
   telemetry.disable_hostname: Leaves the host name out of the names of gauges. It is true by default
     in an agent from `createAgent`.
   telemetry.prefix_filter: Rules that keep or drop metrics by the beginning of their names, such as
-    `+consul.raft` and `-consul.http`. The longest matching prefix decides.
+    `+consul.raft` and `-consul.api`. The longest matching prefix decides. The metric `rpc.server.call` is
+    off unless a rule is exactly `+consul.rpc.server.call`.
   telemetry.filter_default: Keeps the metrics that no rule of `telemetry.prefix_filter` matches.
 
 Older names:

@@ -38,33 +38,16 @@ describe("metrics", () => {
   });
 });
 
-describe("memory", () => {
-  for (const [used, state] of [
-    [69, "ok"],
-    [70, "near-limit"],
-    [85, "full"],
-  ] as const)
-    it(`the web UI rates memory use as ${state} at ${used}% of the limit`, () =>
-      assert.equal(
-        memoryUse(gauges({ "consul.host.memory.used_bytes": used, "consul.host.memory.limit_bytes": 100 }))?.state,
-        state,
-      ));
+describe("memory and certificates", () => {
+  it("the web UI reads the memory use only of an agent that has a limit", () => {
+    const limited = gauges({ "consul.host.memory.used_bytes": 70, "consul.host.memory.limit_bytes": 100 });
+    assert.deepEqual(memoryUse(limited), { usedBytes: 70, limitBytes: 100 });
+    assert.equal(memoryUse(gauges({ "consul.runtime.alloc_bytes": 1 })), undefined);
+  });
 
-  it("the web UI does not rate memory use without a limit", () =>
-    assert.equal(memoryUse(gauges({ "consul.runtime.alloc_bytes": 1 })), undefined));
-});
-
-describe("a certificate", () => {
-  for (const [name, hours, usesAutoEncrypt, state] of [
-    ["cert", 31 * 24, false, "valid"],
-    ["cert", 29 * 24, false, "expiring"],
-    ["cert", -1, false, "expired"],
-    ["cert", 24, true, "valid"],
-    ["cert", 5, true, "expiring"],
-    ["ca", 24, true, "expiring"],
-  ] as const)
-    it(`the web UI rates a TLS ${name} with ${hours}h left as ${state}${usesAutoEncrypt ? " under auto_encrypt" : ""}`, () =>
-      assert.deepEqual(certificateExpiries(gauges({ [`consul.agent.tls.${name}.expiry`]: hours * 3600 }), usesAutoEncrypt), [
-        { name, left: hours * 3_600_000, state },
-      ]));
+  it("the web UI reads the time that each TLS certificate has left", () =>
+    assert.deepEqual(certificateExpiries(gauges({ "consul.agent.tls.cert.expiry": -1, "consul.agent.tls.ca.expiry": 60 })), [
+      { name: "cert", left: -1000 },
+      { name: "ca", left: 60_000 },
+    ]));
 });

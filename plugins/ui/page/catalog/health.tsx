@@ -8,14 +8,16 @@ import { type RecentHistory, useStateSince } from "./history.ts";
 import { t } from "./messages.ts";
 import { type CatalogItem, healthyCountOf, type Instance, isUnhealthy, type Service, worstHealth } from "./model.ts";
 import { type HealthPeriod, mergeTimeRanges } from "./spans.ts";
+import { useShownHealth } from "./warnings.ts";
 
 const pipsMax = 12;
 
 export function NameCell({ subject, text = subject.name, leads }: { subject: CatalogItem; text?: string; leads?: boolean }) {
+  const shownHealth = useShownHealth();
   return (
     <td class="max">
       <a class="name" href={hrefOf(subject)}>
-        <HealthIcon health={subject.health} />
+        <HealthIcon health={shownHealth(subject)} />
         <span class="cut" title={displayName(text)}>
           {displayName(text)}
         </span>
@@ -46,10 +48,16 @@ export function HealthWithSince({ subject }: { subject: CatalogItem }) {
   );
 }
 
-export function StateCell({ subject }: { subject: CatalogItem }) {
-  if (subject.health === "ok") return <td class="fit no-phone faint">{healthLabels.ok}</td>;
+export function StateCell({ subject, class: look }: { subject: CatalogItem; class: string }) {
+  if (useShownHealth()(subject) !== subject.health)
+    return (
+      <td class={`fit under ${look}`}>
+        <b class="medium">{t.outOfDate}</b>
+      </td>
+    );
+  if (subject.health === "ok") return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
   return (
-    <td class="fit under">
+    <td class={`fit under ${look}`}>
       <HealthWithSince subject={subject} />
     </td>
   );
@@ -71,12 +79,13 @@ export function Tags({ tags, tagsMax = 6 }: { tags: readonly string[]; tagsMax?:
 
 export function InstanceDots({ service }: { service: Service }) {
   const { instances } = service;
+  const shownHealth = useShownHealth();
   const share = t.healthy(healthyCountOf(service), instances.length);
   if (instances.length > pipsMax) return <span class="small dim cut">{share}</span>;
   return (
     <span class="pips" role="img" aria-label={share}>
-      {instances.map(({ health }, at) => (
-        <Icon key={at} class="pip" name={`p-${health}`} />
+      {instances.map((instance, at) => (
+        <Icon key={at} class="pip" name={`p-${shownHealth(instance)}`} />
       ))}
     </span>
   );

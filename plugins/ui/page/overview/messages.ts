@@ -14,6 +14,11 @@ export const t = defineMessages(
     },
     nodes: (n: number, health: "crit" | "warn") =>
       `${capitalize(spellNumber(n))} ${n === 1 ? "node has" : "nodes have"} ${health === "crit" ? "failed" : "a warning"}`,
+    outOfDate: (n: number, name: string) => `The health data of ${n === 1 ? name : `${spellNumber(n)} nodes`} is out of date`,
+    criticalWarnings: (n: number, name: string) =>
+      `${n === 1 ? `${name} has` : `${capitalize(spellNumber(n))} agents have`} a critical problem`,
+    mayHaveFailed: (n: number) =>
+      `${capitalize(spellNumber(n))} ${n === 1 ? "instance" : "instances"} may have failed unnoticed.`,
     unknown: "The current health is unknown",
     passing: (n: number, resting: number): string => {
       if (resting > 0) return `No service is failing, ${spellNumber(resting)} ${resting === 1 ? "is" : "are"} in maintenance`;
@@ -80,7 +85,6 @@ export const t = defineMessages(
     lastSnapshot: "Last snapshot",
     snapshotAge: (span: string) => `${span} ago`,
     noSnapshot: "None yet",
-    backupStates: { failing: "failing", overdue: "overdue" },
     mayFail: (n: number) => plural(n, "server"),
     census: { alive: "alive", unhealthy: "unhealthy", failed: "failed", unknown: "unknown", none: "external" },
     instancesPassing: (all: number, n: number) => `${formatCount(n)} of ${formatCount(all)} passing`,
@@ -90,6 +94,9 @@ export const t = defineMessages(
       (n === 1 ? `${name} ` : counted(n, "service")) +
       { down: "不可用", degraded: "已降级", warn: "出现警告", starting: "正在启动" }[health],
     nodes: (n, health) => counted(n, "node") + (health === "crit" ? "出现故障" : "出现警告"),
+    outOfDate: (n, name) => `${n === 1 ? `${name} ` : counted(n, "node")}的健康数据已过时`,
+    criticalWarnings: (n, name) => `${n === 1 ? `${name} ` : counted(n, "node")}存在严重问题`,
+    mayHaveFailed: (n) => `${formatCount(n)} 个实例可能已故障而未被发现。`,
     unknown: "当前健康状况未知",
     passing: (n, resting) =>
       resting > 0 ? `没有故障，${counted(resting, "service")}维护中` : `${counted(n, "service")}全部正常`,
@@ -153,7 +160,6 @@ export const t = defineMessages(
     lastSnapshot: "最近快照",
     snapshotAge: (span) => `${span}前`,
     noSnapshot: "尚无",
-    backupStates: { failing: "保存失败", overdue: "已逾期" },
     mayFail: (n) => `${n} 台服务器`,
     census: { alive: "个在线", unhealthy: "个不健康", failed: "个失联", unknown: "个未知", none: "个外部节点" },
     instancesPassing: (all, n) => `${formatCount(all)} 个中 ${formatCount(n)} 个正常`,
@@ -166,6 +172,7 @@ export const guideMessages = defineMessages(
     give: "Give it a service to manage.",
     looksAfter: (name: string) => `It manages ${name}.`,
     changes: "This page changes by itself as soon as you run each command.",
+    inClone: " Run them in a second terminal, in the directory where you started the agent.",
     start: "Start an agent",
     leads: (name: string, datacenter: string, n: number) =>
       `${name} is the leader of ${datacenter}, a cluster of ${spellNumber(n)}.`,
@@ -182,6 +189,7 @@ export const guideMessages = defineMessages(
     give: "现在注册第一个服务。",
     looksAfter: (name) => `正在管理 ${name}。`,
     changes: "每执行一条命令，此页面都会自动更新。",
+    inClone: "请另开一个终端，在启动代理的目录中执行。",
     start: "启动代理",
     leads: (name, datacenter, n) => `${name} 是 ${datacenter} 的领导者，集群中${n === 1 ? "仅此一台" : `共 ${n} 台`}。`,
     register: "注册一个服务",

@@ -5,6 +5,7 @@ import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -16,6 +17,7 @@ function sender(clusterSize: number, write: (command: Command) => Promise<undefi
   const log: string[] = [];
   const logger: Logger = { log: (level, text) => void log.push(`${level} ${text}`), enabled: () => true, child: () => logger };
   const subject = new CoordinateSender({
+    warnings: noWarnings,
     tokens: { get: (kind) => kind },
     clock,
     random: createRandom(seedOf("coordinates")),

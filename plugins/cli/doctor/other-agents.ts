@@ -1,0 +1,55 @@
+/** Turns the warnings of the other agents into findings, one for each code. */
+import { noLeader } from "../../../core/warnings/network.ts";
+import { groupWarnings, type MemberWarnings, type WarningGroup } from "../../ui/extension.ts";
+import { type AgentReader, memberWarningsPath } from "./reader.ts";
+import { formatNames, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
+import { reportsNoLeader } from "./warnings.ts";
+
+const causesMax = 3;
+
+/** Null if the agent lacks the route, and undefined after a failure. */
+export function readMemberWarnings(agent: AgentReader): Promise<MemberWarnings | null | undefined> {
+  return agent.read<MemberWarnings>(memberWarningsPath);
+}
+
+export async function agents(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
+  const response = await readMemberWarnings(agent);
+  if (response === null) report.unchecked.push("The warnings of other agents, because this agent does not report them.");
+  if (!response) return;
+
+  const knowsNoLeader = reportsNoLeader(await agent.warnings());
+  for (const group of groupWarnings(response.Nodes.filter(({ Local }) => !Local))) {
+    // To accept a problem is not to accept the others that it hides.
+    const isAccepted = skipped.includes(group.code) && !group.hidesOthers && group.outOfDateNodes.length === 0;
+    const isRepetition = knowsNoLeader && group.code === noLeader.code;
+    if (!isAccepted && !isRepetition) reportGroup(report, group);
+  }
+
+  if (response.Nodes.some(({ Local, OutOfDateReason }) => Local && OutOfDateReason !== ""))
+    report.notes.push("The health data of this agent's own node is out of date.");
+  reportGaps(report, response);
+}
+
+function reportGroup(report: Report, group: WarningGroup): void {
+  const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
+  const shownCauses = causes.slice(0, causesMax);
+  const sentences = [
+    `At ${formatNames(nodes)}: ${sanitizeLongText(summary)}`,
+    ...shownCauses.map(({ node, cause }) => `${nodes.length > 1 ? `[${sanitizeText(node)}] ` : ""}${sanitizeLongText(cause)}`),
+  ];
+  if (outOfDateNodes.length > 0) sentences.unshift(`The health data of ${formatNames(outOfDateNodes)} is out of date.`);
+
+  const hasAllCauses = nodes.every((name) => shownCauses.some(({ node }) => node === name));
+  const fix = `${sanitizeLongText(remedy)}${hasAllCauses ? "" : " For the details, run consul doctor there."}`;
+  report[group.isCritical ? "critical" : "warning"](sanitizeText(code), sentences.join(" "), fix);
+}
+
+function reportGaps(report: Report, { Unsupported, Unknown, Error: error }: MemberWarnings): void {
+  if (Unsupported.length > 0)
+    report.unchecked.push(`The warnings of ${formatNames(Unsupported)}, because Consul and earlier releases report none.`);
+  if (Unknown.length === 0) return;
+
+  const problem = `The warnings of ${formatNames(Unknown)} are unknown. ${sanitizeLongText(error)}`;
+  if (report.explainsOutage) report.unchecked.push(problem);
+  else report.warning("agents", problem, "Run consul doctor at a server, or at those agents.");
+}
