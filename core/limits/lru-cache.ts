@@ -28,7 +28,7 @@ export interface LruCacheOptions<Value> {
   readonly bytesMax?: number;
   /** The approximate memory of an entry, besides its key and the bytes given to `set`. */
   readonly entryBytes?: number;
-  /** The number of entries that are kept after a single use. The paper calls this size of A1in Kin. */
+  /** The number of entries that are kept after a single use: the size of A1in, or Kin. */
   readonly newEntriesMax?: number;
   /**
    * While A1in overflows, entries of Am expire after this time without use. So there is no timer.
