@@ -1,9 +1,9 @@
 /**
  * A map that evicts its least recently used entries. A hit allocates nothing.
  *
- * With `newEntriesMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low Overhead High
- * Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys which are read
- * only once take little memory. Without it, every entry begins in Am.
+ * With `newEntriesMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low
+ * Overhead High Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys
+ * which are read only once take little memory. Without it, every entry begins in Am.
  *
  *   new key ──► A1in, a short FIFO ──evicted──► A1out, hashes only ──set again──► Am, an LRU list
  *
