@@ -60,6 +60,10 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
       if (options?.without?.length)
         await (await import("./validate-plugins.ts")).validateFeatures(sources, runtime, options.without);
     },
+    async checkCertificates(config) {
+      const { loadCertificates } = await import("../../core/tls/files.ts");
+      await loadCertificates(runtime, config.tls, config);
+    },
     checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime, await program()),
     pluginCommands: async (modules, warn) =>
       (await import("./plugin-commands.ts")).loadPluginCommands(runtime, await program(), modules, warn),

@@ -43,7 +43,7 @@ export interface CliContext {
   /** For `consul connect proxy`, which fails with an error without it. */
   readonly proxy?: ProxyPorts;
   /** Without it, the certificate of `-client-cert` is not compared with its key. */
-  readonly tls?: Tls;
+  readonly tls?: Pick<Tls, "isPair" | "validateKeyUsage">;
   /** For `consul tls`, which fails with an error without it. */
   readonly certificates?: Certificates;
   /** For `consul rendezvous`. Warnings go to standard error. */
@@ -60,6 +60,8 @@ export interface CliContext {
   readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders | undefined>;
   /** The plugins of `consul agent`. Some have a section of the configuration. */
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
+  /** Loads the certificates and keys that a configuration names. Rejects with `config-invalid`. */
+  readonly checkCertificates?: (config: AgentConfig) => Promise<void>;
   /** Imports the plugins of a configuration and sets them up. Rejects with `config-invalid`. */
   readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
   /** The names of the user's plugins that are a part of this program. Absent if there are none. */

@@ -1,11 +1,10 @@
 /** The part of `consul validate` that looks at the files and directories that settings name. */
 import type { AgentConfig } from "../../core/config/config.ts";
-import { loadCertificates } from "../../core/tls/files.ts";
 import type { CliContext } from "./context.ts";
 
 /** Rejects if a file that the agent reads at its start is missing or unusable. */
-export async function checkInputFiles(config: AgentConfig, { host, tls }: CliContext): Promise<void> {
-  await loadCertificates({ name: host.platform, host, ...(tls && { tls }) }, config.tls, config);
+export async function checkInputFiles(config: AgentConfig, { host, checkCertificates }: CliContext): Promise<void> {
+  await checkCertificates?.(config);
 
   // Only the first start reads the snapshot, so operators may delete it afterwards.
   const { restore, dataDir } = config;
