@@ -1,8 +1,8 @@
 /**
  * The types of warnings about gossip, TLS, tokens, and the connections to the servers.
  *
- * A problem that may be the fault of one other agent has the severity "warning". The list reports it
- * as critical when it has a critical consequence, such as `servers-unreachable`.
+ * A problem that may be the fault of one other agent has the severity "warning". The list reports
+ * it as critical when it has a critical consequence, such as `servers-unreachable`.
  */
 import type { Millis } from "../types/ids.ts";
 import type { WarningType } from "./warnings.ts";

@@ -2,8 +2,8 @@
  * Breaks agents of a cluster with TLS and ACLs in many ways. Each time, the first finding of
  * `consul doctor` at that agent must name the cause and the remedy, and end with the repair.
  *
- * No case needs root. In place of a firewall, an agent advertises the address of a relay that passes
- * on only some ports. In place of a wrong clock, a certificate starts in the future.
+ * No case needs root. In place of a firewall, an agent advertises the address of a relay that
+ * passes on only some ports. In place of a wrong clock, a certificate starts in the future.
  */
 import { createSocket } from "node:dgram";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -166,7 +166,7 @@ interface Misconfiguration {
   /** The details of the warning. `doctor` gets them only if the agent can check its token. */
   readonly cause: RegExp;
   readonly remedy: RegExp;
-  /** Starts the broken agent. Without a repair, the agent is started again with correct settings. */
+  /** Starts the broken agent. Without a repair, it is started again with correct settings. */
   readonly start: (machine: Machine, cluster: Cluster) => Promise<Repair | void>;
 }
 

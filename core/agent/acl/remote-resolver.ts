@@ -38,7 +38,7 @@ const watchPeriod: Millis = 1000;
 export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
-  /** Returns why no server can be reached, if that is known. It explains a lookup that times out. */
+  /** Returns why no server can be reached, if known. It explains a lookup that times out. */
   readonly outageCause?: () => AgentError | undefined;
 }
 

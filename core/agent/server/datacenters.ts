@@ -191,7 +191,7 @@ export class DatacenterRouter {
     for (const [datacenter, servers] of this.#others) {
       const failures = servers.connectionFailures();
       if (failures.length === 0) continue;
-      // Without requests, the repair would go unnoticed for minutes. An offline list pings by itself.
+      // Without requests, a repair would go unnoticed for minutes. An offline list pings by itself.
       if (!servers.offline) servers.checkServers();
       const cause = failures.map(({ description }) => description).join("; ");
       problems.push({ type: datacenterUnreachable, cause, subject: datacenter });
