@@ -242,11 +242,12 @@ export { goQuote } from "../go/text.ts";
 export { FairQueue } from "../limits/fair-queue.ts";
 export { FairSemaphore } from "../limits/fair-semaphore.ts";
 export { LruCache } from "../limits/lru-cache.ts";
+export { RefusalLog } from "../limits/refusal-log.ts";
 export { filterBudget } from "../limits/step-budget.ts";
 export { type SharedTurns, Turns } from "../limits/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";
 export { jsonBodyLimits } from "../limits/work-limits.ts";
-export { repairApi } from "../plugin/plugin.ts";
+export { gaugeEmitters, repairApi } from "../plugin/plugin.ts";
 export type { Certificates, CertificateWithKey, SubjectAltNames, Validity } from "../ports/certificates.ts";
 export {
   type FileStore,
@@ -266,3 +267,8 @@ export { withoutEmpty } from "../types/json.ts";
 export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
+
+// The audit log.
+
+export { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
+export { errorCodeOf } from "../types/errors.ts";

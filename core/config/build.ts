@@ -17,8 +17,9 @@ import { buildAclConfig } from "./acl.ts";
 import { listenAddresses, type NetworkInterfaceSource } from "./addresses/addresses.ts";
 import { expandTemplate } from "./addresses/sockaddr.ts";
 import { type AtlasOptions, atlasJoinEntries } from "./atlas.ts";
+import { buildAuditConfig } from "./audit.ts";
 import { bootstrapEntriesOf } from "./bootstrap-entries.ts";
-import type { AgentConfig, DnsConfig, TelemetryConfig } from "./config.ts";
+import { type AgentConfig, type DnsConfig, syslogFacilities, type TelemetryConfig } from "./config.ts";
 import { buildConnectConfig } from "./connect.ts";
 import { expandCheckAddresses, expandServiceAddresses } from "./definition-addresses.ts";
 import { checkFromFile, localityOf, serviceFromFile } from "./definitions-from-file.ts";
@@ -84,6 +85,7 @@ export function buildConfig(settings: Settings, options: BuildOptions): AgentCon
     ...gossip(values),
     telemetry: telemetry(values, warnings),
     ...logging(values),
+    audit: buildAuditConfig(values, settings),
     ...switches(values),
     bootstrapEntries: bootstrapEntriesOf(settings.get("config_entries.bootstrap"), warnings),
     enableCentralServiceConfig: values.flag("enable_central_service_config"),
@@ -403,12 +405,6 @@ function sinkAddress(key: string, values: Values, warnings: string[]): Telemetry
   warnings.push(`${key}: no metrics are sent; ${goQuote(given)} is not a host and a port ("localhost:8125")`);
   return undefined;
 }
-
-/** In the order of their numbers in syslog. Those between are not for programs. */
-const syslogFacilities: readonly string[] = [
-  ...["KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP"],
-  ...["", "", "", "", "LOCAL0", "LOCAL1", "LOCAL2", "LOCAL3", "LOCAL4", "LOCAL5", "LOCAL6", "LOCAL7"],
-];
 
 function syslogFacility(values: Values): number {
   const name = values.text("syslog_facility");

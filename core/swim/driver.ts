@@ -14,7 +14,7 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { emptyBytes } from "../types/bytes.ts";
+import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
@@ -347,6 +347,15 @@ export class GossipDriver {
     }
   }
 
+  /** Sends a user message over a stream. Never rejects: the message may be lost, like a datagram. */
+  async sendUserByStream(to: Address, payload: Bytes): Promise<void> {
+    try {
+      await this.#exchange(to, { kind: "user", payload }, this.#streamTimeout);
+    } catch (error) {
+      this.#ports.logger.log("debug", `memberlist: Failed to send a message to ${formatAddress(to)}: ${messageOf(error)}`);
+    }
+  }
+
   async #serve(request: StreamRequest): Promise<void> {
     if (request.kind === "ping") {
       this.#step({ kind: "streamProbe", sequence: request.ping.sequence, outcome: await this.#pingByStream(request) });
@@ -419,6 +428,7 @@ export class GossipDriver {
   async #write(stream: ByteStream, message: StreamMessage): Promise<void> {
     const encoded = await inTurns(this.#ports.clock, encodeStream(message, this.#streamOptions));
     this.#metrics.tcpSent.add(encoded.length);
+    if (message.kind === "pushPull") this.#metrics.localSize.set(encoded.length);
     if (!stream.write(encoded)) await stream.drained();
   }
 

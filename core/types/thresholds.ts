@@ -1,4 +1,4 @@
-/** The thresholds of warnings, which the agent's log, the web UI and `consul doctor` share. */
+/** The thresholds of warnings, which several parts of the agent share. */
 import type { Millis } from "./ids.ts";
 
 /** A server warns from the first share of its limit on, and refuses writes from the second. */

@@ -15,6 +15,7 @@ import { apiContext, httpRoutes } from "../http/internal.ts";
 import { AclAdmin } from "./admin/admin.ts";
 import { AclLeaderRoutine } from "./leader/leader.ts";
 import { AclReplicator } from "./leader/replication.ts";
+import { ServerTokenReaper } from "./leader/server-token-reaper.ts";
 import type { AclAdminApi, AclRequest } from "./requests.ts";
 import { aclRoutes } from "./routes/routes.ts";
 import { aclCall, aclMethods } from "./rpc/rpc.ts";
@@ -33,15 +34,16 @@ export const aclPlugin: InternalPlugin = {
 };
 
 function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalContext<undefined>, server: ServerContext) {
-  const { config, nodeId, tokens } = agent;
+  const { config, nodeId, tokens, warnings } = agent;
   const { clock, crypto } = runtime;
   const { acl, store } = rpc;
-  const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger };
+  const options = { ...server, config, nodeId, tokens, acl, runtime, clock, crypto, logger, warnings };
   const replication = new AclReplicator(options);
   const routine = new AclLeaderRoutine({ ...options, replication });
   const admin = new AclAdmin({ ...options, replication, routine });
   const issuer = new ServerTokenIssuer(options);
   extend(leaderRoutines, routine);
+  extend(leaderRoutines, new ServerTokenReaper(options));
   const served = { acl, store, clock, config: () => agent.config, restoreIndex: () => server.catalog.restoreIndex };
   for (const method of aclMethods(served, admin)) extend(rpcMethods, method);
   // Plugins stop after the store, whose rejections the issuer would log as failures.

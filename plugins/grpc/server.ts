@@ -1,6 +1,14 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import { type Http2, type Http2ServerStream, Malformed, type ServerContext } from "../../core/agent/internal.ts";
 import {
+  anonymousToken,
+  errorCodeOf,
+  type Http2,
+  type Http2ServerStream,
+  Malformed,
+  type ServerContext,
+} from "../../core/agent/internal.ts";
+import {
+  type Address,
   AgentError,
   type ByteStream,
   type Bytes,
@@ -11,7 +19,17 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { contentType, type GrpcMethodHandler, headerValue, messagesOf, type Status, statusCodes } from "./grpc.ts";
+import {
+  type Call,
+  contentType,
+  type GrpcMethodHandler,
+  headerValue,
+  messagesOf,
+  type Status,
+  statusCodes,
+  tokenHeader,
+} from "./grpc.ts";
+import type { GrpcMetrics } from "./metrics.ts";
 import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
@@ -36,11 +54,15 @@ const codes: Partial<Record<ErrorCode, number>> = {
 };
 const responseHeaders = [":status", "200", "content-type", contentType];
 
-type Context = InternalContext<undefined> & { readonly server: ServerContext; readonly http2: Http2 };
+type Context = InternalContext<undefined> & {
+  readonly server: ServerContext;
+  readonly http2: Http2;
+  readonly metrics: GrpcMetrics;
+};
 
 /** Returns the function that serves a connection. It rejects if the client breaks a rule. */
 export function grpcConnectionHandler(context: Context): (connection: ByteStream) => Promise<void> {
-  const { agent, rpc, server, http2, runtime } = context;
+  const { agent, rpc, server, http2, metrics, runtime } = context;
   const { clock, random } = runtime;
   const methods = new Map<string, GrpcMethodHandler>([
     [subscribePath, subscribeMethod({ clock, server, acl: rpc.acl, datacenter: agent.config.datacenter })],
@@ -48,23 +70,46 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     ...peeringStubMethods({ clock, random, agent, acl: rpc.acl, store: server.store }),
   ]);
 
-  async function call(
-    stream: Http2ServerStream,
-    client: string,
-    send: Parameters<GrpcMethodHandler>[0]["send"],
-  ): Promise<Status> {
+  async function call(stream: Http2ServerStream, client: Address, send: Call["send"]): Promise<Status> {
     const header = (name: string): string => headerValue(stream.headers, name);
     if (header(":method") !== "POST" || !header("content-type").startsWith(contentType))
       return { code: statusCodes.invalidArgument, message: `A call needs the method POST and the content type ${contentType}` };
     const method = methods.get(header(":path"));
     if (method === undefined) return { code: statusCodes.unimplemented, message: `This server has no method ${header(":path")}` };
     // All methods are reads, except this one for operators, which Consul does not limit either.
-    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client);
+    if (header(":path") !== transferLeaderPath) server.requestLimiter.admitMethod(header(":path"), client.host);
     const request = await withTimeout(clock, exchangeTimeout, requestOf(stream), "The request did not arrive in time");
-    return method({ request, header, cancel: stream.cancel, send });
+    const received = { request, header, cancel: stream.cancel, token: header(tokenHeader), send };
+    const status = runAndObserve(header(":path"), method, client, received);
+    if (header(":path") === subscribePath) return metrics.streams.track(status);
+    metrics.requests.add(1);
+    return status;
   }
 
-  async function handleStream(stream: Http2ServerStream, client: string): Promise<void> {
+  /** Reports a call for the audit log and for tracing load. All methods but one are streams or wait. */
+  async function runAndObserve(operation: string, method: GrpcMethodHandler, from: Address, call: Call): Promise<Status> {
+    const { requests } = agent;
+    const begun = clock.monotonic();
+    const isWrite = operation === transferLeaderPath;
+    const audit = isWrite ? requests.beginWrite(call.token || anonymousToken.secret) : undefined;
+    let errorCode: string | undefined;
+    try {
+      const status = await method(call);
+      if (status.message.startsWith("Permission denied")) errorCode = "permission-denied";
+      return status;
+    } catch (error) {
+      errorCode = errorCodeOf(error);
+      throw error;
+    } finally {
+      const now = clock.monotonic();
+      const duration = now - begun;
+      const secret = call.token || anonymousToken.secret;
+      requests.count(from, secret, operation, now);
+      requests.report({ protocol: "grpc", operation, from, secret, duration, isBlocking: !isWrite, audit, errorCode });
+    }
+  }
+
+  async function handleStream(stream: Http2ServerStream, client: Address): Promise<void> {
     let sending: Promise<void> | undefined;
     const status = await call(stream, client, (frames, headers = []) => {
       if (sending === undefined) stream.respond([...responseHeaders, ...headers], "trailers");
@@ -86,7 +131,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
       streamsMax: callsPerConnectionMax,
       headerBytesMax,
       headTimeout: exchangeTimeout,
-      handleRequest: (stream) => handleStream(stream, connection.remote.host),
+      handleRequest: (stream) => handleStream(stream, connection.remote),
     }).closed;
     if (error !== undefined) throw new Error(`closed a gRPC connection: ${error.message}`);
   };

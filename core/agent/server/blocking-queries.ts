@@ -23,6 +23,7 @@ import { isFound, type Query, type QueryKind, type QueryOf, type QueryResults, t
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { WatchMemory } from "../../time/transfer.ts";
@@ -58,6 +59,7 @@ export interface QueryCacheOptions {
   readonly catalog: Pick<Catalog, "evaluate" | "evaluateLong" | "isLong" | "watches">;
   readonly clock: Clock;
   readonly random: Random;
+  readonly refusals?: Pick<RefusalLog, "log">;
   readonly watchMemory?: WatchMemory;
   readonly limits: {
     readonly defaultWait: Millis;
@@ -111,7 +113,7 @@ export class QueryCache {
       onCancelled: (entry) => this.#dropIfUnused(entry),
     });
     const { renderedMax = renderedMaxDefault, renderedBytesMax: bytesMax = renderedBytesMaxDefault } = options.limits;
-    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, a1inMax: readOnceMax };
+    const retention = { budget: options.cacheBudget, bytesMax, entryBytes: 1024, newEntriesMax: readOnceMax };
     this.#rendered = new LruCache(renderedMax, { ...retention, onEvicted: (entry) => this.#evict(entry) });
   }
 

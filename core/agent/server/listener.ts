@@ -12,6 +12,7 @@ import type { AclApi } from "../../api/acl.ts";
 import { requirePermissions } from "../../api/admit.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
+import type { RequestsApi } from "../../api/requests.ts";
 import { archiveBytesMax } from "../../archive/format.ts";
 import { type SnapshotServerOptions, serveSnapshotStream } from "../../archive/stream.ts";
 import { Fields } from "../../codec/fields.ts";
@@ -25,7 +26,10 @@ import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Resolver } from "../acl/resolver.ts";
+import { RpcRequestObserver } from "../requests/rpc.ts";
+import type { ServerCallMetrics } from "./call-metrics.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
@@ -36,6 +40,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly config: AgentConfig;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   /** Methods that a caller without a client certificate may use. */
   readonly unverifiedMethods: readonly string[];
@@ -44,6 +49,8 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly acl: AclApi;
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
+  readonly requests: RequestsApi;
+  readonly callMetrics: ServerCallMetrics;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -61,8 +68,10 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       message: `The runtime "${runtime.name}" has no sockets: start the agent without them (listen: "none")`,
     });
   const { datacenter } = config;
+  const observer = new RpcRequestObserver(options.requests, clock);
   const snapshots: SnapshotServerOptions = {
     clock,
+    observer,
     fileBytesMax: archiveBytesMax,
     snapshots: (of) => snapshotsOf(of, options),
     async admit({ datacenter: of, token, isRestore }) {
@@ -81,9 +90,10 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     streams,
     clock,
     logger: logger.child("rpc"),
+    warnings: options.warnings,
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: withRequestLimits(options.requestLimiter, [
+    handlers: withLimitsAndMetrics(options, [
       ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
@@ -91,6 +101,7 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
       // These are not forwarded, because a forwarded call has only one reply.
       ...subscribeHandlers({ ...options, clock, datacenter }),
     ]),
+    observer,
     acceptor: options.tls.acceptor(),
     unverifiedMethods: options.unverifiedMethods,
     upgrades: new Map<number, (stream: ByteStream) => Promise<void>>([
@@ -107,14 +118,17 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
 }
 
 /** As in Consul, a call for another datacenter counts here, and again at the server there. */
-function withRequestLimits(limiter: RequestLimiter, handlers: readonly NamedHandler[]): ReadonlyMap<string, RpcHandler> {
+function withLimitsAndMetrics(
+  { requestLimiter, callMetrics }: ListenerOptions,
+  handlers: readonly NamedHandler[],
+): ReadonlyMap<string, RpcHandler> {
   const limited = (handler: RpcHandler): RpcHandler => {
     return (args, call) => {
-      limiter.admitMethod(call.method, call.from.host);
+      requestLimiter.admitMethod(call.method, call.from.host);
       return handler(args, call);
     };
   };
-  return new Map(handlers.map(([method, handler]) => [method, limited(handler)]));
+  return new Map(handlers.map(([method, handler]) => [method, limited(callMetrics.measuredHandler(handler))]));
 }
 
 function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: ListenerOptions): SnapshotApi {

@@ -220,10 +220,10 @@ class Decoder {
         into.set(key, this.#sections(node.section(), raw, path));
         return;
       case "named": {
-        const value = this.#map(raw, path);
-        if (value === undefined) return;
+        // HCL has a map for each block.
+        const blocks = (Array.isArray(raw) ? raw : [raw]).map((block) => this.#map(block, path) ?? {});
         const named: Settings = new Map();
-        for (const [name, fields] of Object.entries(value)) {
+        for (const [name, fields] of blocks.flatMap((block) => Object.entries(block))) {
           const element: Settings = new Map();
           const map = this.#map(fields, `${path}[${name}]`);
           if (map !== undefined) this.section(node.section, map, `${path}[${name}]`, "", element);

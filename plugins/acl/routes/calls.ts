@@ -1,4 +1,5 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
+
 import { type BlockingOptions, effectiveWait, type LogIndex, type Rpc } from "../../../core/agent/internal.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
 import {
@@ -11,6 +12,7 @@ import {
   metaHeaders,
   parseWriteOptions,
 } from "../../http/internal.ts";
+import { auditAclRequest } from "../audit.ts";
 import type { AclAdminApi, AclRequest } from "../requests.ts";
 
 export interface RouteContext extends ApiContext {
@@ -23,7 +25,7 @@ export function performAclRequest<Request extends AclRequest>(
   request: HttpRequest,
   aclRequest: Request,
 ) {
-  return admin.perform(aclRequest, parseWriteOptions(request, agent));
+  return auditAclRequest(request.audit, aclRequest, admin.perform(aclRequest, parseWriteOptions(request, agent)));
 }
 
 export function aclJsonReply(

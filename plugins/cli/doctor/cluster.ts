@@ -7,7 +7,6 @@ import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import {
   type AutopilotHealthResponse,
-  backupState,
   clusterHealth,
   failedMembers,
   type Member,
@@ -18,13 +17,14 @@ import {
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
 import { services } from "./health.ts";
+import { agents } from "./other-agents.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
 import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 import { reportsNoLeader } from "./warnings.ts";
 
-type Check = (agent: AgentReader, report: Report) => Promise<void>;
+type Check = (agent: AgentReader, report: Report, skipped: readonly string[]) => Promise<void>;
 
-export const clusterChecks = { quorum, members, ports, releases, clock, acl, tls, gossip, backup, services };
+export const clusterChecks = { quorum, members, agents, ports, releases, clock, acl, tls, gossip, backup, services };
 
 /** Ports are tried at so many members, servers first. */
 const probedMembersMax = 64;
@@ -36,7 +36,7 @@ const skewMax: Millis = 2000;
 export async function checkCluster(agent: AgentReader, report: Report, skipped: readonly string[]): Promise<void> {
   const checks = Object.entries<Check>(clusterChecks).filter(([name]) => !skipped.includes(name));
   const all = [...checks.map(([, check]) => check), visibility];
-  await Promise.all(all.map((check) => report.attempt(check(agent, report))));
+  await Promise.all(all.map((check) => report.attempt(check(agent, report, skipped))));
 }
 
 /** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */
@@ -269,8 +269,7 @@ async function backup(agent: AgentReader, report: Report): Promise<void> {
   if (schedule === null) report.unchecked.push("The age of the last backup, because the agent does not report snapshots.");
   if (!schedule) return;
 
-  const state = backupState(schedule);
-  if (state === "off")
+  if (!schedule.Enabled)
     report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or give -skip=backup.");
-  if (state === "pending") report.notes.push("The first scheduled snapshot is not saved yet.");
+  else if (schedule.LastSuccess === null) report.notes.push("The first scheduled snapshot is not saved yet.");
 }

@@ -4,11 +4,12 @@ import { type CheckStatus, checkState, instanceState, serviceState } from "../..
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { sameName } from "../../../core/types/names.ts";
+import { NameMap, sameName } from "../../../core/types/names.ts";
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import { readServiceHealth, reportOutage } from "./health.ts";
+import { readMemberWarnings } from "./other-agents.ts";
 import type { AgentReader, AgentSelfResponse } from "./reader.ts";
-import { formatNames, type InstanceReport, type Report, sanitizeText } from "./report.ts";
+import { formatNames, type InstanceReport, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 
 interface Check extends CheckStatus {
   readonly ServiceID: string;
@@ -36,10 +37,11 @@ const syncFix =
 
 export async function diagnoseService(agent: AgentReader, report: Report, name: string): Promise<void> {
   const path = `/v1/health/service/${name}`;
-  const [self, rows, local] = await Promise.all([
+  const [self, rows, local, memberWarnings] = await Promise.all([
     agent.self(),
     agent.read<Row[]>(path),
     agent.read<Record<string, { ID: string; Service: string }>>("/v1/agent/services"),
+    readMemberWarnings(agent),
   ]);
   if (!rows) return;
   const dns = await lookUpService(agent, name).catch((error: unknown) => {
@@ -48,10 +50,25 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
     else report.notes.push(problem);
     return undefined;
   });
-  const lags = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) => unsyncedChecks(agent, report, row));
+  const comparisons = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) =>
+    compareChecks(agent, report, row),
+  );
   if (rows.length > ownersMax)
-    report.notes.push(`Only ${ownersMax} of ${rows.length} instances were compared with their agents.`);
-  const registered = rows.map((row, at) => explainInstance(row, { dns, self, unsynced: lags[at] ?? [] }));
+    report.unchecked.push(`${rows.length - ownersMax} of ${rows.length} instances were not compared with their agents.`);
+  const outOfDateReasons = new NameMap(
+    memberWarnings?.Nodes.map(({ Node, OutOfDateReason }) => [Node, OutOfDateReason] as const),
+  );
+  const freshness = rows.map(({ Node }, at): Freshness => {
+    const comparison = comparisons[at] ?? { differences: [] };
+    return { ...comparison, node: Node.Node, outOfDateReason: outOfDateReasons.get(Node.Node) ?? "" };
+  });
+  reportFreshness(report, freshness);
+  const unknown = memberWarnings?.Unknown.filter((node) => rows.some(({ Node }) => sameName(Node.Node, node))) ?? [];
+  if (unknown.length > 0)
+    report.unchecked.push(`The warnings of ${formatNames(unknown)}: ${sanitizeText(memberWarnings?.Error ?? "")}`);
+  if (memberWarnings === null) report.unchecked.push("Whether the health data of other agents is out of date.");
+
+  const registered = rows.map((row, at) => explainInstance(row, { dns, self, doubts: doubtsOf(freshness[at] as Freshness) }));
   const here = self?.Config.NodeName ?? "";
   const isInCatalog = (id: string) => rows.some(({ Node, Service }) => Service.ID === id && (!self || Node.Node === here));
   const missing = Object.values(local ?? {})
@@ -63,7 +80,7 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
   report.instances = [...registered, ...missing];
 
   const names = (all: readonly InstanceReport[]) => formatNames(all.map(({ ID, Node }) => `${ID} on ${Node}`));
-  const unsynced = [...missing, ...registered.filter((_, at) => lags[at]?.length)];
+  const unsynced = [...missing, ...registered.filter((_, at) => comparisons[at]?.differences.length)];
   if (unsynced.length > 0) report.critical("service", `The catalog is behind the agent of ${names(unsynced)}.`, syncFix);
   const hidden = registered.filter(({ Passing, DNS }) => Passing && DNS === false);
   if (hidden.length > 0)
@@ -109,14 +126,52 @@ function reportAbsence(report: Report, name: string, self: AgentSelfResponse | n
   report.critical("service", problem, mayBeHidden ? `${fix} ${readFix}` : fix);
 }
 
+interface Comparison {
+  /** A sentence for each check whose status at its agent differs from that in the catalog. */
+  readonly differences: readonly string[];
+  /** Why the agent could not be asked. */
+  readonly error?: string;
+}
+
+/** What is known about whether the catalog has the current state of one instance. */
+interface Freshness extends Comparison {
+  readonly node: string;
+  /** "" unless the agent reports that it cannot update the catalog. */
+  readonly outOfDateReason: string;
+}
+
+function doubtsOf({ differences, error, outOfDateReason }: Freshness): readonly string[] {
+  if (outOfDateReason !== "") return ["Its health data is out of date, so it may have failed since.", ...differences];
+  return error === undefined
+    ? differences
+    : ["Its agent could not be asked, so its health data may be out of date.", ...differences];
+}
+
+function reportFreshness(report: Report, all: readonly Freshness[]): void {
+  const nodesOf = (some: readonly Freshness[]): string => formatNames([...new Set(some.map(({ node }) => node))]);
+
+  for (const reason of new Set(all.map(({ outOfDateReason }) => outOfDateReason))) {
+    if (reason === "") continue;
+    const nodes = nodesOf(all.filter(({ outOfDateReason }) => outOfDateReason === reason));
+    const problem = `The health data of ${nodes} is out of date. ${sanitizeLongText(reason)}`;
+    report.critical("service", problem, "Run consul doctor on that node for the cause and the remedy.");
+  }
+
+  const unasked = all.filter(({ error, outOfDateReason }) => error !== undefined && outOfDateReason === "");
+  if (unasked.length === 0) return;
+  const problem = `The checks could not be compared with the agent of ${nodesOf(unasked)}: ${sanitizeText(unasked[0]?.error ?? "")}`;
+  report.warning("service", problem, "Run this command on that node. Its checks may have failed without the catalog knowing.");
+}
+
 interface Evidence {
   readonly dns: DnsAnswer | undefined;
   readonly self: AgentSelfResponse | null | undefined;
-  readonly unsynced: readonly string[];
+  /** The reasons why the catalog may be wrong about the instance. */
+  readonly doubts: readonly string[];
 }
 
-function explainInstance({ Node, Service, Checks }: Row, { dns, self, unsynced }: Evidence): InstanceReport {
-  const reasons = [...Checks.flatMap((check) => reasonOf(check) ?? []), ...unsynced];
+function explainInstance({ Node, Service, Checks }: Row, { dns, self, doubts }: Evidence): InstanceReport {
+  const reasons = [...Checks.flatMap((check) => reasonOf(check) ?? []), ...doubts];
   const Passing = Checks.every(({ Status }) => Status === "passing");
   const onlyWarns = !Passing && Checks.every(({ Status }) => Status !== "critical");
   const isOnlyPassing = self?.DebugConfig.DNSOnlyPassing === true;
@@ -146,13 +201,10 @@ function reasonOf(check: Check): string | undefined {
   return `${subject} ${state === "warn" ? "warns" : "is critical"}${Output === "" ? "." : `: ${sanitizeText(Output)}`}`;
 }
 
-/**
- * Names the checks whose status at their agent differs from that in the catalog. Consul answers
- * only for the agent that is asked, and Proconsul also for others.
- */
-async function unsyncedChecks(agent: AgentReader, report: Report, { Node, Checks }: Row): Promise<string[]> {
+/** Consul answers only for the agent that is asked, and Proconsul also for others. */
+async function compareChecks(agent: AgentReader, report: Report, { Node, Checks }: Row): Promise<Comparison> {
   const self = await agent.self();
-  if (!Checks.some(({ CheckID, Status }) => CheckID === "serfHealth" && Status === "passing")) return [];
+  if (!Checks.some(({ CheckID, Status }) => CheckID === "serfHealth" && Status === "passing")) return { differences: [] };
   const atAgent = async (id: string): Promise<string | undefined> => {
     if (Node.Node === self?.Config.NodeName) return (await agent.read<Record<string, Check>>("/v1/agent/checks"))?.[id]?.Status;
     const { status, body } = await agent.send(`/v1/agent/on/${Node.Node}/check/runs/${id}`);
@@ -163,18 +215,17 @@ async function unsyncedChecks(agent: AgentReader, report: Report, { Node, Checks
   };
   const differences: string[] = [];
   for (const { CheckID, Status } of Checks.filter(({ Type }) => Type).slice(0, checksComparedMax)) {
-    const own = await atAgent(CheckID).catch((error: unknown) => {
-      report.notes.push(
-        `The checks were not compared with the agent ${sanitizeText(Node.Node)}: ${sanitizeText(messageOf(error))}`,
-      );
-      return null;
-    });
-    // Each further check would wait as long for a frozen agent.
-    if (own === null) break;
+    let own: string | undefined;
+    try {
+      own = await atAgent(CheckID);
+    } catch (error) {
+      // Each further check would wait as long for a frozen agent.
+      return { differences, error: messageOf(error) };
+    }
     if (own !== undefined && own !== Status)
       differences.push(
         `Its agent has the check ${sanitizeText(CheckID)} as ${sanitizeText(own)}, but the catalog as ${sanitizeText(Status)}.`,
       );
   }
-  return differences;
+  return { differences };
 }

@@ -15,14 +15,15 @@ import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty } from "../query.ts";
 import { emptyReply, HttpError, jsonReply } from "../reply.ts";
 import { coordinateJson, memberJson } from "../shapes.ts";
+import { agentCallersRoute } from "./agent-callers.ts";
 import { debugConfig } from "./agent-config.ts";
 import { memberFailureEvidenceRoutes } from "./agent-evidence.ts";
 import { isMonitorStream, monitor } from "./agent-monitor.ts";
 import { agentPluginsRoute } from "./agent-plugins.ts";
-import { agentWarningsRoute } from "./agent-warnings.ts";
+import { agentWarningsRoute, memberWarningsRoute } from "./agent-warnings.ts";
 import { memberFilter } from "./filters.ts";
 import { gaugeFilterOf, isReadableMetrics, metricsJson, streamMetrics } from "./metrics.ts";
-import { prometheusContentType, prometheusText } from "./prometheus.ts";
+import { processMetricsText, prometheusContentType, prometheusText } from "./prometheus.ts";
 import { notSupported } from "./unsupported.ts";
 
 export function agentControlRoutes(context: ApiContext): readonly Route[] {
@@ -32,7 +33,9 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
     { path: "/v1/agent/members", methods: ["GET"], needs: "inside", handle: (request) => members(context, request) },
     ...memberFailureEvidenceRoutes(context),
     agentPluginsRoute(context),
+    agentCallersRoute(context),
     agentWarningsRoute(context),
+    memberWarningsRoute(context),
     agentTokenRoute(context),
     {
       path: "/v1/agent/host",
@@ -61,8 +64,9 @@ export function agentControlRoutes(context: ApiContext): readonly Route[] {
       methods: ["PUT"],
       needs: agentWrite,
       async handle() {
-        await agent.reload();
-        return emptyReply();
+        const restartKeys = await agent.reload();
+        // The body stays empty, as Consul's clients expect.
+        return emptyReply(200, restartKeys.length > 0 ? ["X-Consul-Restart-Required", restartKeys.join(", ")] : []);
       },
     },
     {
@@ -159,7 +163,9 @@ async function metrics(context: ApiContext, request: HttpRequest): Promise<HttpR
   const prometheus = request.query.get("format") === "prometheus" || /openmetrics|version=0\.0\.4/.test(accept);
   const totals = prometheus && isReadableMetrics(readable) ? readable.totals() : undefined;
   if (totals !== undefined) {
-    const body = utf8(prometheusText({ ...totals, gauges: totals.gauges.filter(shows) }));
+    const usage = await context.host?.processUsage?.();
+    const agentText = prometheusText({ ...totals, gauges: totals.gauges.filter(shows) });
+    const body = utf8(usage === undefined ? agentText : agentText + processMetricsText(usage));
     return { status: 200, headers: ["Content-Type", prometheusContentType], body };
   }
   if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");

@@ -1,10 +1,12 @@
 /** tests/interop/acl-login.test.ts compares claims, settings and errors with the real Consul. */
+
 import { SignJWT, UnsecuredJWT } from "jose";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import type { BindingRuleWithId } from "../../../plugins/acl/login/binding.ts";
 import { Authenticator } from "../../../plugins/acl/login/login.ts";
+import { recordingLogger } from "../../core/endpoints/rpc-pair.ts";
 import { testAuthority } from "../../support/certificates.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { testIssuer, variable } from "../../support/jwt.ts";
@@ -40,7 +42,7 @@ function methodOf(type: string, config: JsonObject, pages: Record<string, unknow
       body: utf8(JSON.stringify(page ?? "private")),
     };
   };
-  const logins = new Authenticator({ clock, httpClient: { request } });
+  const logins = new Authenticator({ clock, httpClient: { request }, logger: recordingLogger([]) });
   const method = { id: "m", type, config };
   const bind = async (bearer: string | Promise<string>, rules = [ruleOf()]) => logins.bind(method, rules, await bearer, "dc1");
   const services = async (...given: Parameters<typeof bind>) =>

@@ -11,6 +11,7 @@ import { PluginCheckTypes } from "../../../core/agent/checks/plugin-types.ts";
 import { Events } from "../../../core/agent/events/events.ts";
 import { LocalState } from "../../../core/agent/local/local.ts";
 import { Registrations } from "../../../core/agent/local/registrations.ts";
+import { RequestMonitor } from "../../../core/agent/requests/requests.ts";
 import { QueryCache } from "../../../core/agent/server/blocking-queries.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
@@ -28,6 +29,7 @@ import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { Logger, LogLevel, LogMonitor, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
+import { Warnings } from "../../../core/warnings/warnings.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
 import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
@@ -107,6 +109,14 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     version: "1.8.7",
     store: Object.assign(store, { counted: <Result>(call: () => Promise<Result>) => call() }),
     cache: new AgentCache({ store, clock, random, tokens, acl: disabledAclApi, metrics: silentMetrics, config: () => config }),
+    requests: new RequestMonitor({
+      clock,
+      logger,
+      metrics: silentMetrics,
+      hasAcls: false,
+      acl: () => disabledAclApi,
+      members: () => [],
+    }),
     local,
     cluster: createCluster(),
     autopilot: { configuration: notServed, configure: notServed, health: notServed },
@@ -135,12 +145,14 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     }),
     changes: (options = {}) => iterateChanges(store, clock, options),
     discovered: () => [],
-    reload: async () => {},
+    reload: async () => [],
     leave: async () => {},
     notReadyReason: async () => undefined,
     tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
     plugins: () => [],
+    warnings: new Warnings(clock),
+    clusterWarnings: { list: notServed },
   } satisfies AgentApi & { config: AgentConfig };
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
   const logFollow: LogMonitor = {

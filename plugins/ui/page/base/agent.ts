@@ -19,10 +19,9 @@ interface Self {
   };
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly Member?: { readonly Addr: string; readonly Port: number };
-  readonly DebugConfig?: {
-    readonly AutoEncryptTLS?: boolean;
-    readonly CAFile?: string;
-    readonly CertFile?: string;
+  /** Consul 1.8 and Proconsul 1.0.0-rc.2 have the files at the top, instead of under `TLS`. */
+  readonly DebugConfig?: TlsFiles & {
+    readonly TLS?: { readonly InternalRPC?: TlsFiles };
     readonly ConnectEnabled?: boolean;
     readonly PrimaryDatacenter?: string;
     readonly DNSDomain?: string;
@@ -30,6 +29,11 @@ interface Self {
     readonly ReconnectTimeoutLAN?: string;
     readonly ACLsEnabled?: boolean;
   };
+}
+
+interface TlsFiles {
+  readonly CAFile?: string;
+  readonly CertFile?: string;
 }
 
 const product = "Proconsul ";

@@ -21,6 +21,7 @@ import {
   underlyingStateOf,
 } from "../catalog/model.ts";
 import { dismissCommand } from "../catalog/repairs.tsx";
+import { useAgentWarnings } from "../catalog/warnings.ts";
 import { CommandButton, Failure, healthLabels, Icon, Loading, Tabs, UndoNotices } from "../parts/parts.ts";
 import { Metadata, ServiceInfoSidebar, ServiceJsonView } from "./aside.tsx";
 import { History, PrecedingEvents } from "./history.tsx";
@@ -105,7 +106,15 @@ function LoadedTopology(props: { service: Service; catalog: Catalog }) {
 
 function Verdict({ service, since }: { service: Service; since: number | undefined }) {
   const { instances, health } = service;
+  const { outOfDate } = useAgentWarnings();
+  const outdated = instances.filter(({ node }) => outOfDate.has(node.name)).length;
   if (service.outageSince) return <p class="dim verdict">{common.outage}</p>;
+  if (health === "ok" && outdated > 0)
+    return (
+      <p class="dim verdict">
+        <b>{common.outOfDateInstances(outdated, instances.length)}</b> {common.lastKnown}
+      </p>
+    );
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
   const cause = underlyingStateOf(health) as keyof typeof t.states;
   const [inDns, healthy] = [instances.filter(isInDns).length, healthyCountOf(service)];
