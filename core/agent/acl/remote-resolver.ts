@@ -51,7 +51,7 @@ export interface RemoteResolverOptions extends CallerFactoryOptions {
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
   /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
   readonly checkServers: () => Promise<ServerAvailability>;
-  /** Returns why no server can be reached, if that is known. It explains a lookup that times out. */
+  /** Returns why no server can be reached, if known. It explains a lookup that times out. */
   readonly outageCause?: () => AgentError | undefined;
 }
 
