@@ -1,12 +1,17 @@
 /** Names the targets of commands for the audit log. Values and secrets are never copied. */
-import type { WriteOptions } from "./store.ts";
+
 import type { Command, CommandResult, KvOp, TxnOp } from "../catalog/model/commands.ts";
 import type { IntentionEnds } from "../connect/intentions.ts";
 import { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
 import { unreachable } from "../types/errors.ts";
+import type { WriteOptions } from "./store.ts";
 
 /** Adds the targets and the outcome of a command to `options.audit`. Settles as `written` does. */
-export function auditCommand(options: Pick<WriteOptions, "audit" | "datacenter">, command: Command, written: Promise<CommandResult>): Promise<CommandResult> {
+export function auditCommand(
+  options: Pick<WriteOptions, "audit" | "datacenter">,
+  command: Command,
+  written: Promise<CommandResult>,
+): Promise<CommandResult> {
   const { audit, datacenter } = options;
   if (audit === undefined) return written;
   if (datacenter) audit.datacenter = datacenter;

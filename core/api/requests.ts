@@ -1,4 +1,4 @@
-/** How the HTTP API and the server port report their requests. core/agent/requests implements it. */
+/** How the HTTP API and the server port report their requests to core/agent/requests. */
 import type { Address } from "../ports/net.ts";
 import type { AuditDetails, AuditEvent, AuditToken } from "../types/audit.ts";
 import type { Millis } from "../types/ids.ts";

@@ -1,7 +1,7 @@
 /** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
 import { auditCommand } from "../api/audit.ts";
-import type { StoreApi } from "../api/store.ts";
 import { applyPreparedQuery, preparedQueryLookup, requirePreparedQuery } from "../api/prepared-queries.ts";
+import type { StoreApi } from "../api/store.ts";
 import type { CommandResult } from "../catalog/model/commands.ts";
 import type { ConnectCommandOf, PreparedQuery, PreparedQueryRecord } from "../catalog/model/connect-records.ts";
 import { failoverDatacenters, preparedQueryFromJson, preparedQueryToJson } from "../catalog/model/prepared-query-fields.ts";
@@ -46,7 +46,12 @@ export function preparedQueryHandlers(served: HandlerContext & { readonly crypto
   const apply: RpcHandler = async (args, call) => {
     const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
     const write: StoreApi["write"] = (command, where) => auditCommand(call, command, served.store.write(command, where));
-    return applyPreparedQuery({ store: { write }, crypto: served.crypto }, args.text("Op"), decodeQuery(args.fields("Query")), options);
+    return applyPreparedQuery(
+      { store: { write }, crypto: served.crypto },
+      args.text("Op"),
+      decodeQuery(args.fields("Query")),
+      options,
+    );
   };
   return [["PreparedQuery.Apply", apply]];
 }

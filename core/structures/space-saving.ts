@@ -29,7 +29,7 @@ export class SpaceSaving {
     this.#siftDown(counter);
   }
 
-  /** Yields each key that has a counter, with the number of times that it has certainly occurred. */
+  /** Yields each key that has a counter, with the count that it has certainly reached. */
   *guaranteedCounts(): Generator<readonly [key: string, count: number]> {
     for (const { key, count, error } of this.#heap) yield [key, count - error];
   }

@@ -1,5 +1,5 @@
 /**
- * The audit log: one line of JSON for each write and each denied request (docs/guides/audit-log.md).
+ * The audit log: one JSON line for each write and each denied request (docs/guides/audit-log.md).
  * This plugin imports only the stable interface and `node:` modules, as a user's plugin would.
  *
  *   addAuditSink ──► sink.ts: limits and counts ──► line.ts: JSON ──► file.ts: queue and rotation

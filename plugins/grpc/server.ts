@@ -83,7 +83,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     });
   }
 
-  /** Reports a call for the audit log and for tracing load. All methods but one are streams or wait. */
+  /** Reports a call for the audit log and for tracing load. Reads here are never slow. */
   async function runAndObserve(operation: string, method: GrpcMethodHandler, from: Address, call: Call): Promise<Status> {
     const { requests } = agent;
     const begun = clock.monotonic();

@@ -28,5 +28,7 @@ nanosecondsPerRequest(100, 500); // lets the compiler warm up
 for (const perSecond of [500, 50_000])
   for (const callers of [100, 5000]) {
     const cost = nanosecondsPerRequest(callers, perSecond);
-    console.log(`${perSecond}/s from ${callers} callers: ${cost.toFixed(0)} ns, ${((cost * perSecond) / 1e7).toFixed(2)} % of a core`);
+    console.log(
+      `${perSecond}/s from ${callers} callers: ${cost.toFixed(0)} ns, ${((cost * perSecond) / 1e7).toFixed(2)} % of a core`,
+    );
   }

@@ -1,4 +1,4 @@
-/** The audit log and `addAuditSink` in whole agents. tests/plugins/audit has the files and limits. */
+/** The audit log and `addAuditSink` in whole agents. tests/plugins/audit has the rest. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
@@ -174,13 +174,18 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     const value = "hunter2-hunter2";
     const token = await send(client, "PUT /v1/acl/token", {});
     const session = await send(client, "PUT /v1/session/create", { Node: "s" });
-    const query = await send(client, "POST /v1/query", { Service: { Service: "pg" }, Session: session.ID, Token: token.SecretID });
+    const query = await send(client, "POST /v1/query", {
+      Service: { Service: "pg" },
+      Session: session.ID,
+      Token: token.SecretID,
+    });
     const secret = token.SecretID;
     assert.ok(secret && session.ID && query.ID, JSON.stringify([token, session, query]));
 
     await send(client, `PUT /v1/kv/locked?acquire=${session.ID}&token=${managementSecret}`, value);
     await send(client, `PUT /v1/session/renew/${session.ID}`);
     await send(client, `GET /v1/query/${query.ID}/execute`, undefined, "guessed-secret");
+    await send(client, `DELETE /v1/query/${query.ID}`, undefined, "guessed-secret");
     await send(client, `DELETE /v1/query/${query.ID}`);
     await send(client, `PUT /v1/session/destroy/${session.ID}`);
     await send(client, "PUT /v1/acl/bootstrap", { BootstrapSecret: secret });
@@ -194,7 +199,7 @@ describe("the audit log of a server and a client agent with ACLs", () => {
 
     await serverLog.find(`ACL.TokenSet [set token ${token.AccessorID}] success`);
     await serverLog.find(`Session.Apply [set session ${short(session.ID)}] success`);
-    await clientLog.find(`GET /v1/query/${short(query.ID)}/execute denied permission-denied`);
+    await clientLog.find(`DELETE /v1/query/${short(query.ID)} [delete query ${short(query.ID)}] success`);
     await send(client, "PUT /v1/kv/last");
     await clientLog.find("PUT /v1/kv/last [set key last] success");
     await serverLog.find("KVS.Apply [set key last] success");

@@ -1,4 +1,4 @@
-/** The busiest callers and slow requests in whole agents. tests/core/agent/requests.test.ts has the limits. */
+/** The busiest callers and slow requests in whole agents. */
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { Plugin } from "../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";

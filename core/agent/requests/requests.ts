@@ -6,7 +6,7 @@
  *   gRPC         plugins/grpc/server.ts ───┘   └─► audit sinks: writes and denials
  *
  * Counting uses the secret and the IP address as they arrive. identities.ts turns them into a token
- * and node names only for the few requests that are reported, and when somebody asks for the counts.
+ * and node names only for the few requests that are reported, and when the counts are read.
  */
 import type { BusiestCallers, FinishedRequest, RequestsApi } from "../../api/requests.ts";
 import { formatDuration } from "../../go/duration.ts";

@@ -296,7 +296,7 @@ export const diagnosticsTopic: OperationGroup = {
     },
     "GET /v1/agent/callers": {
       summary: "List the busiest callers",
-      acl: `${toRead} The names of nodes need \`node:read\`, and the descriptions of tokens \`acl:read\`.`,
+      acl: `${toRead} It shows the names of nodes and the descriptions of tokens only if the token may read them.`,
       responses: { 200: jsonResponse(callers, "Up to 20 sources, tokens and operations, each with the busiest first.") },
     },
     "GET /v1/agent/plugins": {

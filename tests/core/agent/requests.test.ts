@@ -1,4 +1,4 @@
-/** `RequestMonitor` in virtual time. tests/embedded/audit.test.ts and load.test.ts use whole agents. */
+/** `RequestMonitor` in virtual time. The tests in tests/embedded use whole agents. */
 import { RequestMonitor } from "../../../core/agent/requests/requests.ts";
 import { RpcRequestObserver } from "../../../core/agent/requests/rpc.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";

@@ -95,7 +95,13 @@ class Client {
       }
       await this.reading;
     };
-    this.status = method({ request: encodeMessage(subscribeRequest, request), header: () => "", token: "", cancel: this.cancel, send });
+    this.status = method({
+      request: encodeMessage(subscribeRequest, request),
+      header: () => "",
+      token: "",
+      cancel: this.cancel,
+      send,
+    });
   }
 
   #take(message: Bytes): number {
