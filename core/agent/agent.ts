@@ -459,9 +459,9 @@ export class Agent implements AgentApi {
     const { clock } = this.#dependencies.runtime;
     const deadline = clock.monotonic() + storageStopMax;
     await endsBy(clock, deadline, this.#role.stop(), "pending writes to the Raft log, snapshots and member list");
-    await this.requests.flushAudit();
     const closed = written.then(() => this.#dependencies.storage.close());
     await endsBy(clock, deadline, closed, "pending file writes");
+    await this.requests.flushAudit();
     this.#logger.log("info", "shutdown complete");
   }
 

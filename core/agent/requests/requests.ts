@@ -114,13 +114,14 @@ export class RequestMonitor implements RequestsApi {
     };
   }
 
-  /** Waits a limited time until the sinks have settled all events so far. Never rejects. */
+  /**
+   * Waits until the sinks have settled all events so far. Rejects with `timeout` if one hangs,
+   * because a process with a thread that is stuck in a write may not be able to exit normally.
+   */
   async flushAudit(): Promise<void> {
     if (this.#deliveries.size === 0) return;
-    const { clock, logger } = this.#options;
-    await withTimeout(clock, auditFlushTimeout, Promise.all(this.#deliveries)).catch(() =>
-      logger.log("error", "Abandoned audit events that a sink has not written", { events: this.#deliveries.size }),
-    );
+    const message = `Abandoned audit events: a sink has not written them within ${auditFlushTimeout / 1000} s`;
+    await withTimeout(this.#options.clock, auditFlushTimeout, Promise.all(this.#deliveries), message);
   }
 
   async #logSlow(request: FinishedRequest): Promise<void> {

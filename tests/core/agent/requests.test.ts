@@ -156,15 +156,17 @@ describe("audit events", () => {
     assert.deepEqual([targets.length, targets[0]?.name.length, targets[256]?.name], [257, 1025, "44 more"]);
   });
 
-  it("a stopping agent waits 3 s for a sink that hangs, and logs how many events it abandons", async () => {
-    const { clock, lines, monitor, report } = setUp();
+  it("a stopping agent waits 3 s for a sink that hangs, and then fails with a timeout", async () => {
+    const { clock, monitor, report } = setUp();
     monitor.auditTo([() => new Promise(() => {})]);
     report({ errorCode: "permission-denied" });
-    const flushed = monitor.flushAudit();
+    let failure = "";
+    monitor.flushAudit().catch((error: Error) => {
+      failure = error.message;
+    });
     await clock.advance(2999);
-    assert.deepEqual(lines, []);
+    assert.equal(failure, "");
     await clock.advance(1);
-    await flushed;
-    assert.deepEqual(lines, [{ message: "Abandoned audit events that a sink has not written", events: 1 }]);
+    assert.match(failure, /^Abandoned audit events/);
   });
 });
