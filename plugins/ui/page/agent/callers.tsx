@@ -56,8 +56,10 @@ export function Callers() {
         keyOf={({ id }) => id}
         cells={({ id, name, requests }) => (
           <>
-            <td class="max">
-              <span class="medium">{displayName(name || id)}</span> {name && <span class="dim">{displayName(id)}</span>}
+            <td class="max" style={{ width: "65%" }}>
+              <div class="cut">
+                <span class="medium">{displayName(name || id)}</span> {name && <span class="dim">{displayName(id)}</span>}
+              </div>
             </td>
             <td class="num">{formatCount(requests)}</td>
             <td class="num no-phone">{(requests / data.Seconds).toFixed(1)}</td>
