@@ -12,6 +12,7 @@ import type { PeerCertificate, TlsOptions } from "../../core/ports/streams.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { SocketIoBatcher } from "../shared/batches.ts";
 import type { ConnectionAdmission } from "./admission.ts";
 import { lazyBuiltin } from "./builtin.ts";
@@ -90,8 +91,9 @@ export function createHttpServer(
   logger: Logger,
   admission: ConnectionAdmission,
   open: OpenListener = openListener,
+  warnings?: WarningSink,
 ): HttpServer {
-  const refusals = new RefusalLog(clock, logger);
+  const refusals = new RefusalLog(clock, logger, warnings);
   const clients = new PerIpLimiter(admission, refusals);
   const turns = new SharedTurns(clock);
   const queue = new RequestQueue(clock);

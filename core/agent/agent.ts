@@ -16,6 +16,7 @@
  *   acl/                  ACL enforcement
  *   requests/             the busiest callers, slow requests and audit events
  *   cache/, events/       the agent cache, and user events
+ *   cluster-warnings/     the warnings of the other agents
  *   extension.ts          for plugins that extend a server
  *   internal.ts           the internals that built-in features use
  *
@@ -42,7 +43,7 @@ import { CacheBudget } from "../limits/cache-budget.ts";
 import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { addressSources, auditSinks, type ExtensionPoint, metricSinks } from "../plugin/plugin.ts";
+import { addressSources, auditSinks, type ExtensionPoint, gaugeEmitters, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { pauseAwareClock } from "../ports/clock.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
@@ -53,12 +54,16 @@ import { AgentError, assert, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
 import { proconsulVersion } from "../version.ts";
+import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
+import { WarningGroup } from "../warnings/group.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
+import { ClusterWarnings } from "./cluster-warnings/cluster-warnings.ts";
 import { Events } from "./events/events.ts";
+import { withWriteWarnings } from "./file-warnings.ts";
 import { AntiEntropy } from "./local/anti-entropy.ts";
 import { CentralConfig } from "./local/central-config.ts";
 import { CoordinateSender } from "./local/coordinate.ts";
@@ -70,6 +75,7 @@ import { discoveryStats } from "./members/discovery.ts";
 import { ConfiguredJoins } from "./members/retry-join.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import type { NetworkComponents } from "./network.ts";
+import { PauseDetector } from "./pause-detector.ts";
 import { Readiness } from "./readiness.ts";
 import { RequestMonitor } from "./requests/requests.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
@@ -132,6 +138,7 @@ export class Agent implements AgentApi {
   readonly autopilot: Role["autopilot"];
   readonly hooks: Hooks;
   readonly warnings: Warnings;
+  readonly clusterWarnings: ClusterWarnings;
 
   readonly #dependencies: AgentDependencies;
   readonly #logger: Logger;
@@ -144,34 +151,40 @@ export class Agent implements AgentApi {
   readonly #reboot: Reboot;
   readonly #coordinateSender: CoordinateSender;
   readonly #joins: ConfiguredJoins;
+  readonly #joinWarnings: WarningGroup;
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   readonly #warningReporter: WarningReporter;
+  readonly #pauses: PauseDetector;
   #config: AgentConfig;
-  #reloading: Promise<void> = Promise.resolve();
+  #reloading: Promise<unknown> = Promise.resolve();
   #checks: ChecksDriver | undefined;
   #unfollowFiles: (() => void) | undefined;
+  #unfollowRuntimeWarnings: (() => void) | undefined;
   #stopping: Promise<void> | undefined;
   #onTokenSet: (() => void) | undefined;
   #left = false;
 
   constructor(dependencies: AgentDependencies) {
-    const { runtime, storage, config, nodeId, plugins } = dependencies;
+    const { runtime, config, nodeId, plugins } = dependencies;
     const { clock, crypto, random, metrics, host } = runtime;
+    const warnings = new Warnings(clock);
+    const storage = withWriteWarnings(dependencies.storage, warnings);
     const logger = runtime.logger.child("agent");
     const tokens = this.#createTokens(storage, logger);
     const state = new LocalState(clock);
     this.tokens = tokens;
-    this.#dependencies = dependencies;
+    this.#dependencies = { ...dependencies, storage };
     this.#config = config;
     this.#logger = logger;
     this.#localState = state;
-    this.warnings = new Warnings(clock);
+    this.warnings = warnings;
+    this.#pauses = new PauseDetector(clock, warnings);
     this.#warningReporter = new WarningReporter({ logger, metrics });
     this.#configureMetrics([]);
     this.nodeId = nodeId;
     this.cacheBudget = new CacheBudget(runtime);
-    this.tls = new AgentTls(runtime, config, logger);
+    this.tls = new AgentTls(runtime, config, logger, this.warnings);
     this.version = config.reportedVersion;
     this.hooks = createHooks((hook, error) => logger.log("error", "a hook listener failed", { hook, error: messageOf(error) }));
 
@@ -195,11 +208,14 @@ export class Agent implements AgentApi {
     this.autopilot = autopilot;
     this.snapshots = snapshots;
     this.keyring = keyring;
+    this.clusterWarnings = new ClusterWarnings({ clock, random: random.fork("warnings"), agent: this, role: this.#role });
 
     const persisted =
-      config.dataDir === undefined ? undefined : createLocalPersistence({ files: storage.files, crypto, clock, logger });
+      config.dataDir === undefined
+        ? undefined
+        : createLocalPersistence({ files: storage.files, crypto, clock, logger, warnings });
     if (config.enableCentralServiceConfig)
-      this.#central = new CentralConfig({ clock, logger, tokens, state, cache: this.cache, persisted });
+      this.#central = new CentralConfig({ clock, logger, warnings, tokens, state, cache: this.cache, persisted });
     this.#registrations = this.#createRegistrations(persisted);
     this.local = this.#registrations;
     const node = () => this.#nodeInfo();
@@ -212,6 +228,7 @@ export class Agent implements AgentApi {
       node,
       cluster,
       store,
+      warnings: this.warnings,
     });
     this.#coordinateSender = new CoordinateSender({
       clock,
@@ -221,8 +238,10 @@ export class Agent implements AgentApi {
       tokens,
       cluster,
       store,
+      warnings: this.warnings,
     });
     this.#joins = this.#createJoins();
+    this.#joinWarnings = new WarningGroup(this.warnings);
     this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#emitMetrics() });
     const { sections } = config;
     this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
@@ -259,6 +278,7 @@ export class Agent implements AgentApi {
 
   async start(): Promise<void> {
     for (const warning of this.#config.warnings) this.#logger.log("warn", warning);
+    this.#unfollowRuntimeWarnings = this.#dependencies.runtime.warnings?.forwardTo(this.warnings);
     try {
       this.cacheBudget.caches.push(decodedServiceTags);
       this.cacheBudget.start();
@@ -321,10 +341,12 @@ export class Agent implements AgentApi {
    * `config-invalid`. Reloads run one after the other. Like a registration, a reload waits for
    * the catalog.
    */
-  reload(): Promise<void> {
-    const reloaded = this.#reloading.catch(() => {}).then(() => this.#reload());
-    this.#reloading = reloaded;
-    return reloaded.then(() => this.#antiEntropy.sent(this.#localState.unsentKeys()));
+  async reload(): Promise<readonly string[]> {
+    const reloaded = this.#reloading.then(() => this.#reload());
+    this.#reloading = reloaded.catch((error: unknown) => this.#onReloadFailed(error));
+    const restartKeys = await reloaded;
+    await this.#antiEntropy.sent(this.#localState.unsentKeys());
+    return restartKeys;
   }
 
   /** Reloads the configuration when its files change. Keeps the old one if a file is invalid. */
@@ -332,8 +354,12 @@ export class Agent implements AgentApi {
     const { runtime, readConfig, configFiles = [] } = this.#dependencies;
     if (runtime.fileWatch === undefined || readConfig === undefined) return;
     const reloadIfDifferent = async (): Promise<void> => {
-      const { applied, ignored } = planReload(this.#config, await readConfig());
-      if (applied.length + ignored.length === 0) return;
+      const read = await readConfig().catch((error: unknown) => {
+        this.#onReloadFailed(error);
+        throw error;
+      });
+      const { applied, ignored } = planReload(this.#config, read);
+      if (applied.length + ignored.length === 0) return this.#onReloaded([]);
       this.#logger.log("info", "Configuration files have changed. Reloading configuration...");
       await this.reload();
     };
@@ -344,15 +370,16 @@ export class Agent implements AgentApi {
     });
   }
 
-  async #reload(): Promise<void> {
+  async #reload(): Promise<readonly string[]> {
     const { readConfig, setLogLevel } = this.#dependencies;
     const before = this.#config;
     let next = before;
+    let restartKeys: readonly string[] = [];
     if (readConfig !== undefined) {
       const plan = planReload(before, this.hooks.filter("reloadConfig", await readConfig()));
       for (const warning of plan.config.warnings) if (!before.warnings.includes(warning)) this.#logger.log("warn", warning);
-      for (const key of plan.ignored.map(keyOfField))
-        this.#logger.log("warn", "this setting takes effect only after a restart", { key });
+      restartKeys = [...new Set(plan.ignored.map(keyOfField))];
+      for (const key of restartKeys) this.#logger.log("warn", "this setting takes effect only after a restart", { key });
       next = plan.config;
     }
     const certificates = await this.tls.load(next.tls).catch((error: unknown) => {
@@ -373,7 +400,22 @@ export class Agent implements AgentApi {
     setLogLevel?.(this.#config.logLevel);
     this.#configureMetrics(this.#plugins.extensions(metricSinks));
     this.hooks.notify("configReloaded", this.#config);
+    this.#onReloaded(restartKeys);
     await this.#role.reconfigure?.();
+    return restartKeys;
+  }
+
+  #onReloadFailed(error: unknown): void {
+    // A syntax error may quote the file, such as a token that lacks its quotes.
+    const cause = messageOf(error).replace(/(At \d+:\d+): .*/s, "$1: invalid syntax. consul validate shows the details");
+    this.warnings.raise(reloadFailed, cause);
+  }
+
+  /** Called when the agent runs with its configuration files, except for `restartKeys`. */
+  #onReloaded(restartKeys: readonly string[]): void {
+    this.warnings.clear(reloadFailed);
+    if (restartKeys.length === 0) this.warnings.clear(restartRequired);
+    else this.warnings.raise(restartRequired, `These settings have changed: ${restartKeys.join(", ")}`);
   }
 
   changes(options: ChangesOptions = {}): AsyncIterableIterator<Change> {
@@ -411,6 +453,7 @@ export class Agent implements AgentApi {
     const { host, name } = this.#dependencies.runtime;
     const checks = [...this.#localState.checks.values()];
     const { writeFailure } = this.#registrations;
+    const processors = host?.processors?.();
     return {
       agent: {
         check_monitors: String(checks.filter(({ check }) => check.type === "script").length),
@@ -419,11 +462,15 @@ export class Agent implements AgentApi {
         services: String(this.#localState.services.size),
         ...(writeFailure !== undefined && { write_failure: writeFailure }),
       },
-      build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version },
+      build: { prerelease: "", proconsul: proconsulVersion, revision: "", version: this.version, version_metadata: "" },
       ...this.#role.stats(),
       ...discoveryStats(this.discovered()),
       ...this.tls.expiry.stats(),
-      runtime: { os: host?.platform ?? "", version: name },
+      runtime: {
+        ...(processors && { arch: processors.architecture, cpu_count: String(processors.count) }),
+        os: host?.platform ?? "",
+        version: name,
+      },
     };
   }
 
@@ -444,6 +491,7 @@ export class Agent implements AgentApi {
     await this.#plugins.drain();
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
+    this.#unfollowRuntimeWarnings?.();
     this.tls.stop();
     this.#joins.stop();
     this.#metrics.stop();
@@ -500,6 +548,7 @@ export class Agent implements AgentApi {
       limits,
       requestLimiter: this.#role.requestLimiter,
       logger: runtime.logger.child("agent"),
+      warnings: this.warnings,
       metrics,
       tokens,
       reboot: this.#reboot,
@@ -514,6 +563,7 @@ export class Agent implements AgentApi {
     return new Reboot({
       clock: runtime.clock,
       logger: this.#logger,
+      warnings: this.warnings,
       files: storage.files,
       node: () => this.#nodeInfo(),
       store: server?.store ?? store,
@@ -566,6 +616,8 @@ export class Agent implements AgentApi {
       onMember: (member) => this.#onMember(member),
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
+      onDirectMessage: (from, payload) => this.clusterWarnings.receive(from, payload),
+      agentRpcMethods: () => this.clusterWarnings.rpcMethods(),
       extensions: (point) => this.extensions(point),
       onLeaderChanged: (leader) => this.hooks.notify("leaderChanged", { leader }),
       onFullSyncNeeded: () => {
@@ -601,6 +653,7 @@ export class Agent implements AgentApi {
       config: () => this.#config,
       hooks: this.hooks,
       logger,
+      warnings: this.warnings,
       clock,
       random: random.fork("registrations"),
       admit: (bytes) => this.#role.admitRegistration?.(bytes),
@@ -640,10 +693,16 @@ export class Agent implements AgentApi {
   #emitMetrics(): void {
     this.#role.emitMetrics();
     this.tls.expiry.emitMetrics();
+    this.cache.emitMetrics();
+    for (const emit of this.#plugins.extensions(gaugeEmitters)) emit();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+    this.#role.updateWarnings();
+    this.#joinWarnings.set(this.#joins.problems());
+    this.#pauses.tick();
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());
+    this.clusterWarnings.tick();
   }
 
   #configureMetrics(sinks: readonly MetricListener[]): void {

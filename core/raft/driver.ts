@@ -21,6 +21,8 @@ import type { Logger, Metrics } from "../ports/telemetry.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { AgentError, assert, type ErrorCode, messageOf, unreachable } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { raftSnapshotFailing } from "../warnings/servers.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import {
   type Configuration,
   entryCommand,
@@ -79,6 +81,7 @@ export interface RaftDriverOptions {
   readonly store: RaftStore;
   readonly snapshots: SnapshotStore;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics?: Metrics;
   /**
    * Applies committed entries in order, of every type, each once. Returns one result per entry, for
@@ -189,6 +192,7 @@ export class RaftDriver {
       clock: options.clock,
       snapshots: options.snapshots,
       logger: options.logger,
+      warnings: options.warnings,
       send: options.send,
       feed: (input) => this.feed(input),
       install: (meta, from, term) => this.#install(snapshotPoint(meta), () => options.snapshots.read(meta), { from, term }, meta),
@@ -504,13 +508,16 @@ export class RaftDriver {
     const written = mustWait && this.#saving !== undefined ? this.#saving.then(append, append) : append();
     const compact = (index: LogIndex): Promise<void> => {
       onProgress();
-      return store.compact(index, onProgress);
+      const compactionBegun = this.#clock.monotonic();
+      return store
+        .compact(index, onProgress)
+        .then(() => this.#metrics.compactLogs.observe(this.#clock.monotonic() - compactionBegun));
     };
     const durable = compactTo === undefined ? written : written.then(() => compact(compactTo));
     this.#writing = durable.then(
       () => {
         this.#writing = undefined;
-        this.#metrics.onWritten(write.entries.length, this.#clock.monotonic() - begun, this.#machine.role);
+        this.#metrics.onWritten(write, this.#clock.monotonic() - begun, this.#machine.role);
         const isProgress = this.#machine.cannotWrite || write.entries.length > 0;
         this.feed({ kind: "written", ticket });
         this.#noteCommitted();
@@ -585,7 +592,7 @@ export class RaftDriver {
   }
 
   async #save(): Promise<SnapshotMeta> {
-    const { content, logger, snapshots } = this.#options;
+    const { content, logger, warnings, snapshots } = this.#options;
     if (content === undefined)
       throw new AgentError("not-supported", { message: "Cannot take a snapshot: the state machine does not support snapshots" });
     if (
@@ -607,6 +614,7 @@ export class RaftDriver {
       const savedAt = this.#clock.monotonic();
       this.#metrics.onSnapshotTaken(started, capturedAt, savedAt);
       logger.log("info", "snapshot complete up to", { index: meta.index });
+      warnings?.clear(raftSnapshotFailing);
       this.#snapshotFailedAt = undefined;
       const keptBytesMax = this.#options.smallDisk?.()?.logShareBytes;
       this.feed({ kind: "snapshotTaken", index: meta.index, size: meta.size, keptBytesMax });
@@ -614,6 +622,7 @@ export class RaftDriver {
     } catch (error) {
       if (isRetry) throw error;
       logger.log("error", "failed to take snapshot", { error: messageOf(error) });
+      warnings?.raise(raftSnapshotFailing, `Cannot save a snapshot: ${messageOf(error)}`);
       this.#snapshotFailedAt = uncoveredBytesOf(this.#machine);
       this.#snapshotAgain?.cancel();
       if (this.#running) this.#snapshotAgain = this.#clock.after(snapshotRetry, this.#onSnapshotAgain);
@@ -655,6 +664,7 @@ export class RaftDriver {
     this.#metrics.fsmRestore.observe(took);
     this.#metrics.installSnapshot.observe(took);
     this.#options.logger.log("info", "Installed remote snapshot", { index: point.index });
+    this.#options.warnings?.clear(raftSnapshotFailing);
     const { from, term } = sender;
     this.feed({ kind: "snapshotInstalled", from, term, point, ...(saved ? { size: saved.size } : { isUnsaved: true }) });
     if (saved === undefined) this.#failures.failed(this.writeFailure ?? "Cannot save the leader's snapshot");

@@ -31,7 +31,7 @@ import { GossipQueue } from "./gossip-queue.ts";
 import { addressOf, type MemberState, MemberTable, protocolMax } from "./members.ts";
 import { Membership } from "./membership.ts";
 import type { Ping, PushNodeState, PushPull, SwimMessage } from "./messages.ts";
-import { Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
+import { type AnsweredProbe, Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
 import { pushPullInterval, versionConflict } from "./push-pull.ts";
 import { SharedMemberStates } from "./roster.ts";
 import { detectStall, type StallAdjustment } from "./stall.ts";
@@ -66,6 +66,16 @@ export interface OutgoingPacket {
   readonly parts: readonly Bytes[];
   /** True when the receiver is known to check checksums. */
   readonly checksum: boolean;
+}
+
+/** What a member knows about whether the others can reach it. */
+export interface Reachability {
+  /** Like {@link Membership.nameHolder}. */
+  readonly nameHolder: Address | undefined;
+  readonly wasProbed: boolean;
+  /** Like {@link Probe.sinceProbed}. */
+  readonly probesSinceProbed: number;
+  readonly recentProbes: readonly AnsweredProbe[];
 }
 
 /** A machine that speaks this protocol, as the driver sees it: SWIM alone, or Serf on top of it. */
@@ -184,6 +194,11 @@ export class SwimMachine implements GossipMachine {
     return this.#table.size;
   }
 
+  /** Number of messages about members that wait to be gossiped. */
+  get queueLength(): number {
+    return this.#queue.length;
+  }
+
   member(name: string): MemberState | undefined {
     return this.#table.get(name);
   }
@@ -211,6 +226,11 @@ export class SwimMachine implements GossipMachine {
   /** Like {@link Membership.isNameDisputed}. */
   get isNameDisputed(): boolean {
     return this.#membership.isNameDisputed;
+  }
+
+  get reachability(): Reachability {
+    const { nameHolder, wasProbed } = this.#membership;
+    return { nameHolder, wasProbed, probesSinceProbed: this.#probe.sinceProbed, recentProbes: this.#probe.recent };
   }
 
   /**
@@ -274,8 +294,10 @@ export class SwimMachine implements GossipMachine {
 
   acceptPing(ping: Ping): boolean {
     const isMeant = ping.node === "" || ping.node === this.#config.name;
-    if (isMeant) this.#membership.probed();
-    return isMeant;
+    if (!isMeant) return false;
+    this.#membership.probed();
+    this.#probe.probed();
+    return true;
   }
 
   /** Sends a user message to one member, with nothing else in its packet. */

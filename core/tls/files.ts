@@ -12,6 +12,7 @@ import type { EpochMillis } from "../types/ids.ts";
 
 export interface PemWithExpiry {
   readonly pem: string;
+  readonly startsAt: EpochMillis;
   readonly expiresAt: EpochMillis;
 }
 
@@ -39,14 +40,21 @@ type Uses = Pick<AgentConfig, "server" | "autoEncrypt" | "httpsAddrs" | "dnsTlsA
 
 const fileBytesMax = 1024 * 1024;
 
-/** Rejects with `config-invalid`, also if a file is lacking that a `verify_*` key needs. */
-export async function loadFiles(runtime: Runtime, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
-  const isAutoEncrypted = agent.autoEncrypt.tls;
+type Ports = Pick<Runtime, "name" | "host" | "tls">;
+
+/** Reads the files that `config` names. Rejects with `config-invalid` if one is unusable. */
+export async function loadCertificates(runtime: Ports, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
   // An agent that demands certificates is taken to be among agents that demand its own.
   const dialing: readonly TlsSide[] = config.rpc.verifyIncoming || config.https.verifyIncoming ? ["client"] : [];
   const rpc = await loadProtocol(runtime, config.rpc, agent.server ? ["server", ...dialing] : dialing);
   const isServing = agent.httpsAddrs.length + agent.dnsTlsAddrs.length > 0;
-  const loaded = { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
+  return { config, rpc, https: await loadProtocol(runtime, config.https, isServing ? ["server"] : []) };
+}
+
+/** Like {@link loadCertificates}, but also rejects if a `verify_*` key lacks its files. */
+export async function loadFiles(runtime: Ports, config: TlsConfig, agent: Uses): Promise<LoadedTlsConfig> {
+  const isAutoEncrypted = agent.autoEncrypt.tls;
+  const loaded = await loadCertificates(runtime, config, agent);
   if (config.verifyOutgoing && loaded.rpc.authorities.length === 0)
     throw configError("VerifyOutgoing set, and no CA certificate provided! Set ca_file or ca_path");
   for (const protocol of ["rpc", "https"] as const) {
@@ -83,11 +91,13 @@ export function parseChainWithKey(
 ): CertificateChainWithKey {
   const chain = certificatesIn(tls, pair.certificatePem);
   if (!tls.isPair(pair)) throw configError("tls: private key does not match public key");
-  return { pem: pair.certificatePem, keyPem: pair.keyPem, expiresAt: Math.min(...chain.map((link) => link.expiresAt)) };
+  const startsAt = Math.max(...chain.map((link) => link.startsAt));
+  const expiresAt = Math.min(...chain.map((link) => link.expiresAt));
+  return { pem: pair.certificatePem, keyPem: pair.keyPem, startsAt, expiresAt };
 }
 
 async function loadProtocol(
-  { name, host, tls }: Runtime,
+  { name, host, tls }: Ports,
   config: ProtocolTls,
   sides: readonly TlsSide[],
 ): Promise<LoadedCertificates> {
@@ -120,7 +130,7 @@ function certificatesIn(tls: Tls, content: string): readonly PemWithExpiry[] {
   // A file that is half written would drop a CA, or a link of the chain.
   if (found.length < content.split("-----BEGIN CERTIFICATE-----").length - 1)
     throw configError("Couldn't parse PEM: a certificate in the file is cut off");
-  return found.map((pem) => ({ pem: `${pem}\n`, expiresAt: tls.expiryOf(pem) }));
+  return found.map((pem) => ({ pem: `${pem}\n`, startsAt: tls.startOf(pem), expiresAt: tls.expiryOf(pem) }));
 }
 
 async function read(host: Host, path: string): Promise<string> {

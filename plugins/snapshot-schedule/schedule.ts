@@ -16,6 +16,7 @@ import {
   CancelSource,
   cancelledError,
   type EpochMillis,
+  formatDuration,
   hasErrorCode,
   type Logger,
   type Millis,
@@ -24,10 +25,12 @@ import {
   pause,
   type Runtime,
   toHex,
+  type WarningSink,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { clockSkewMax, type LastSnapshotTracker } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
+import { scheduledSnapshotsFailing } from "./warnings.ts";
 
 /** Also the delay after a failure. Timers do not follow a wall clock that is set. */
 const pauseMax: Millis = 60_000;
@@ -44,6 +47,7 @@ interface Options {
   readonly server: ServerContext;
   readonly runtime: Runtime;
   readonly logger: Logger;
+  readonly warnings: WarningSink;
   readonly last: LastSnapshotTracker;
   readonly open: () => Promise<SnapshotTarget>;
 }
@@ -80,7 +84,9 @@ export class Schedule {
 
   follow(): void {
     this.#endTerm?.();
+    this.#endTerm = undefined;
     this.#error = "";
+    this.#options.warnings.clear(scheduledSnapshotsFailing);
   }
 
   /** The answer of `GET /v1/operator/snapshot-schedule`. */
@@ -107,8 +113,24 @@ export class Schedule {
       if (success !== undefined) metrics.gauge("snapshot_schedule.age_seconds").set(this.#secondsSince(success.at));
       metrics.gauge("snapshot_schedule.interval_seconds").set(settings.interval / 1000);
       metrics.gauge("snapshot_schedule.failing").set(this.#error === "" ? 0 : 1);
+      this.#updateWarning(success && this.#secondsSince(success.at));
       await pause(clock, gaugeInterval, this.#running);
     }
+  }
+
+  /** Only the leader warns, because only it knows why there is no snapshot. */
+  #updateWarning(ageSeconds: number | undefined): void {
+    const { settings, warnings } = this.#options;
+    const isLeading = this.#endTerm !== undefined;
+    const isOverdue = ageSeconds !== undefined && ageSeconds * 1000 > snapshotAgeMax(settings.interval);
+    if (!isLeading || (this.#error === "" && !isOverdue)) {
+      warnings.clear(scheduledSnapshotsFailing);
+      return;
+    }
+    const last =
+      ageSeconds === undefined ? "None has succeeded" : `The last good one is ${formatDuration(ageSeconds * 1000)} old`;
+    const current = this.#error === "" ? "The next one is overdue" : `The last attempt failed: ${this.#error}`;
+    warnings.raise(scheduledSnapshotsFailing, `${last}. ${current}`);
   }
 
   async #run(term: Cancel): Promise<void> {
@@ -258,4 +280,9 @@ export class Schedule {
   #secondsSince(time: EpochMillis): number {
     return Math.max(0, Math.floor((this.#options.runtime.clock.wall() - time) / 1000));
   }
+}
+
+/** A snapshot is one interval old when the next begins, and that one needs time, too. */
+function snapshotAgeMax(interval: Millis): Millis {
+  return 2 * interval + 60_000;
 }

@@ -25,7 +25,8 @@ const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
     ["core/ports/clock.ts", "core/ports/memory.ts", "core/ports/telemetry.ts"],
-    ["core/limits", "core/warnings"],
+    ["core/warnings"],
+    ["core/limits"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
     ["core/time", "core/limits/metered-handshake.ts", "core/schema"],
     ["core/limits/response-budget.ts", "core/dns", "core/hcl", "core/connect"],
@@ -61,7 +62,7 @@ const layers = {
     ["core/agent/cache", "core/agent/events", "core/agent/members", "core/agent/requests"],
     ["core/agent/role.ts", "core/agent/local", "core/agent/leader", "core/agent/bootstrap"],
     ["core/agent/client", "core/agent/server/raft", "core/agent/server/subscriptions"],
-    ["core/agent/server"],
+    ["core/agent/server", "core/agent/cluster-warnings"],
     ["core/agent"],
   ],
   plugins: [

@@ -8,11 +8,21 @@ import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
 import type { ResponseBudget } from "../../limits/response-budget.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
-import type { ByteStream, Clock, Logger, Metrics, Random, Streams } from "../../ports/mod.ts";
+import {
+  type ByteStream,
+  type Clock,
+  formatAddress,
+  type Logger,
+  type Metrics,
+  type Random,
+  type Streams,
+} from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
+import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { ServerAvailability } from "../acl/remote-resolver.ts";
+import { probeAvailability } from "./availability.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 import { candidatesMax, isCurrent, ServerMonitor } from "./server-monitor.ts";
@@ -35,6 +45,12 @@ export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesVie
   readonly rejectReason?: () => AgentError | undefined;
   /** Called when the last server was removed. */
   readonly onEmpty?: () => void;
+}
+
+export interface ConnectionFailure {
+  readonly error: AgentError;
+  /** Names the server, its address and the reason. */
+  readonly description: string;
 }
 
 const pingTimeout: Millis = 5000;
@@ -165,6 +181,12 @@ export class ClientRpcStack {
     return false;
   }
 
+  /** Finds out whether the servers, which are those of `datacenter`, can look up tokens. */
+  checkAvailability(datacenter: string): Promise<ServerAvailability> {
+    const addresses = this.#servers.all().map(({ address }) => address);
+    return probeAvailability({ client: this.#client, clock: this.#clock, datacenter }, addresses);
+  }
+
   /** Takes over the servers that may be asked. Called for each change of a member. */
   set(servers: readonly KnownServer[]): void {
     const before = this.#servers.size;
@@ -180,6 +202,23 @@ export class ClientRpcStack {
   /** True if no server answered when they were last asked. */
   get offline(): boolean {
     return this.#servers.offline;
+  }
+
+  /** Why each server cannot be reached. Empty unless all have failed since the last response. */
+  connectionFailures(): readonly ConnectionFailure[] {
+    const failures: ConnectionFailure[] = [];
+    for (const server of this.#servers.all().slice(0, candidatesMax)) {
+      const error = this.#client.failureOf(server.address);
+      if (error === undefined) return [];
+      failures.push({ error, description: describeFailure(server, error) });
+    }
+    // The order of the list changes with each failure.
+    return failures.sort((left, right) => (left.description < right.description ? -1 : 1));
+  }
+
+  /** Asks all servers soon how current they are, and lets later calls go to the best one. */
+  checkServers(): void {
+    this.#monitor.suspect();
   }
 
   /** Called when gossip reports that a server is back. */
@@ -221,4 +260,9 @@ export class ClientRpcStack {
     this.#servers.stop();
     await this.#client.close();
   }
+}
+
+function describeFailure(server: KnownServer, error: AgentError): string {
+  const reason = error.message.replace(dialPrefix, "").replace("failed to get conn: ", "");
+  return `no connection to the server ${server.name} at ${formatAddress(server.address)}: ${reason}`;
 }

@@ -26,6 +26,8 @@ import { majority } from "../../raft/quorum.ts";
 import { validateRaftConfiguration } from "../../raft/recovery.ts";
 import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
+import { serverOfOtherCluster } from "../../warnings/servers.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";
 import { serversAmong } from "../members/servers.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
@@ -172,6 +174,7 @@ const cleanupInterval: Millis = 10_000;
 export interface AutopilotOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly nodeId: NodeId;
   readonly config: Pick<AgentConfig, "datacenter" | "raftMultiplier" | "devMode">;
   readonly currentConfig: () => Pick<AgentConfig, "autopilot">;
@@ -228,6 +231,7 @@ export class Autopilot {
 
   stop(): void {
     this.#leading = false;
+    this.#options.warnings?.clear(serverOfOtherCluster);
     this.#timer?.cancel();
   }
 
@@ -385,7 +389,7 @@ export class Autopilot {
   }
 
   async #isOurs({ id, address }: RaftServer): Promise<boolean> {
-    const { clock, raft, logger } = this.#options;
+    const { clock, raft, logger, warnings } = this.#options;
     const pending = this.#pendingRequests.get(id) ?? this.#fetchClusterOf(id);
     this.#pendingRequests.set(id, pending);
     const theirs = await new Promise<Awaited<typeof pending> | "late">((resolve) => {
@@ -403,6 +407,7 @@ export class Autopilot {
     if (!this.#reported.has(id))
       logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${remedy}`, { id, address });
     this.#reported.add(id);
+    if (this.#leading) warnings?.raise(serverOfOtherCluster, `The server at ${address} has the node ID ${id}`, address);
     return false;
   }
 
@@ -446,7 +451,7 @@ export class Autopilot {
         alive.has(id) &&
         // Without a connection, only gossip says whether it is a read replica.
         peers.isConnected(id) &&
-        now - progress.lastContact <= lastContactThreshold + 2 * heartbeatInterval(config) &&
+        now - progress.lastContact <= lastContactThreshold + 2 * heartbeatIntervalMax(config) &&
         raft.lastIndex - progress.match <= maxTrailingLogs;
       if (!healthy) this.#healthySince.delete(id);
       else if (!this.#healthySince.has(id)) this.#healthySince.set(id, now);
@@ -487,7 +492,7 @@ export function isFollowerUnreachable(options: Contacts & { readonly peers: Pick
 
 function isSilent({ clock, raft, config }: Contacts, id: NodeId): boolean {
   const progress = raft.progressOf(id);
-  return progress !== undefined && clock.monotonic() - progress.lastContact > heartbeatsMissedMax * heartbeatInterval(config);
+  return progress !== undefined && clock.monotonic() - progress.lastContact > heartbeatsMissedMax * heartbeatIntervalMax(config);
 }
 
 /** Returns the settings in the log, or this server's own if the log has none. */
@@ -496,6 +501,6 @@ export function settingsOf({ catalog, currentConfig }: Pick<AutopilotOptions, "c
 }
 
 /** The time between two heartbeats of the leader, at most. */
-export function heartbeatInterval({ raftMultiplier, devMode }: Pick<AgentConfig, "raftMultiplier" | "devMode">): Millis {
+export function heartbeatIntervalMax({ raftMultiplier, devMode }: Pick<AgentConfig, "raftMultiplier" | "devMode">): Millis {
   return raftTiming(raftMultiplier, devMode).heartbeat / 10;
 }

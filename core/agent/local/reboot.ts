@@ -18,20 +18,22 @@
 import type { ReadMeta, StoreApi } from "../../api/store.ts";
 import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
+import type { QueryResults } from "../../catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, SessionRecord } from "../../catalog/model/records.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
-import { wasContinuedBySerf } from "../../serf/snapshot.ts";
+import { lanSnapshotFile, wasContinuedBySerf } from "../../serf/snapshot.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { sameName } from "../../types/names.ts";
+import { rebootCleanupFailing } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 const fileName = "boot-id";
-const gossipFileName = "serf/local.snapshot";
 /** Stands for the boot before that of a new data directory. Only 1.0.0-rc.2 has stored it. */
 const noBoot = "none";
 /** The contents of the file for a system that has no boot ID. */
@@ -53,6 +55,7 @@ const tooManyLocks = /a transaction may delete or release/;
 export interface RebootOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly files: FileStore;
   readonly node: () => { readonly id: string; readonly node: string; readonly address: string; readonly datacenter: string };
   readonly store: Pick<StoreApi, "read" | "write">;
@@ -95,7 +98,7 @@ export class Reboot {
    */
   async #lastBoot(saved: string | undefined): Promise<string> {
     // Gossip reports a file that cannot be read.
-    const gossipFile = await this.#options.files.get(gossipFileName).catch(() => emptyBytes);
+    const gossipFile = await this.#options.files.get(lanSnapshotFile).catch(() => emptyBytes);
     if (gossipFile === undefined) return saved ?? noBoot;
     return saved === undefined || wasContinuedBySerf(text(gossipFile)) ? unknownBoot : saved;
   }
@@ -156,12 +159,20 @@ export class Reboot {
       this.#schedule(backoffDelay(range, 0), backoffDelay(range, 1));
     };
     this.#sharedAttempt().then(
-      () => again(deniedDelayMax),
+      () => {
+        this.#warnIfPending("Permission denied");
+        again(deniedDelayMax);
+      },
       (error: unknown) => {
         logger.log("debug", "cannot end sessions from before this machine's boot yet", { error: messageOf(error) });
+        this.#warnIfPending(messageOf(error));
         again(retryDelayMax);
       },
     );
+  }
+
+  #warnIfPending(cause: string): void {
+    if (this.#hasRebooted && this.#pendingBoot !== undefined) this.#options.warnings?.raise(rebootCleanupFailing, cause);
   }
 
   #schedule(delay: Millis, nextDelay: Millis): void {
@@ -191,24 +202,32 @@ export class Reboot {
   /** False if the token is not allowed to. */
   async #endSessions(): Promise<boolean> {
     const { store, token, logger, mayHideSessions } = this.#options;
-    const { id, node, address } = this.#options.node();
-    const options = { consistency: "default", token: token() } as const;
-    const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, options);
+    const { node } = this.#options.node();
+    const sessions = await store.read<"nodeSessions">({ kind: "nodeSessions", node }, { consistency: "default", token: token() });
     const mayBeHidden = mayHideSessions || sessions.meta.isFiltered === true;
-    if (!mayBeHidden && !sessions.result.some(dependsOnNodeHealth)) {
+    const hasVisible = sessions.result.some(dependsOnNodeHealth);
+    if (!mayBeHidden && !hasVisible) {
       await this.#requireNoTakeover(sessions.meta);
       return true;
     }
-    if (this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) {
-      if (this.#hasRebooted)
-        logger.log(
-          "warn",
-          "sessions from before this machine's boot were not ended, because newer ones may exist. Destroy any that hold locks",
-        );
-      return true;
-    }
+    if (!this.#isTooLate(sessions.meta, sessions.result, mayBeHidden)) return this.#resetHealth({ hasVisible });
 
-    const { result: known } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, options);
+    if (this.#hasRebooted)
+      logger.log(
+        "warn",
+        "sessions from before this machine's boot were not ended, because newer ones may exist. Destroy any that hold locks",
+      );
+    return true;
+  }
+
+  /**
+   * Ends the sessions after a reboot, by replacing the check `serfHealth`. Throws while the node
+   * belongs to another agent. False if the token is not allowed to.
+   */
+  async #resetHealth({ hasVisible }: { readonly hasVisible: boolean }): Promise<boolean> {
+    const { logger, mayHideSessions } = this.#options;
+    const { id, address } = this.#options.node();
+    const known = await this.#readNode();
     if (known === undefined) return !mayHideSessions;
     const check = known.checks.find(({ checkId }) => checkId === serfHealth);
     if (check === undefined || check.status === "critical") return true;
@@ -219,9 +238,15 @@ export class Reboot {
     const rejectReason = await this.#replace(check);
     if (rejectReason?.startsWith("Permission denied")) return false;
     if (rejectReason !== undefined) throw rejected(rejectReason);
-    if (sessions.result.some(dependsOnNodeHealth) || mayHideSessions)
-      logger.log("info", "ended any sessions of this node from before its machine's boot");
+    if (hasVisible || mayHideSessions) logger.log("info", "ended any sessions of this node from before its machine's boot");
     return true;
+  }
+
+  async #readNode(): Promise<QueryResults["nodeInfo"]> {
+    const { store, token } = this.#options;
+    const { node } = this.#options.node();
+    const { result } = await store.read<"nodeInfo">({ kind: "nodeInfo", node }, { consistency: "default", token: token() });
+    return result;
   }
 
   /**
@@ -229,14 +254,10 @@ export class Reboot {
    * new session, too. If that takes long, the other agent is alive and keeps the node.
    */
   async #requireNoTakeover(meta: ReadMeta): Promise<void> {
-    const { store, token } = this.#options;
-    const { id, node } = this.#options.node();
+    const { id } = this.#options.node();
     if (this.#lateSince(meta) !== undefined) return;
 
-    const { result: known } = await store.read<"nodeInfo">(
-      { kind: "nodeInfo", node },
-      { consistency: "default", token: token() },
-    );
+    const known = await this.#readNode();
     if (known === undefined || known.node.id === id || known.node.id === "") return;
     if (known.checks.some(({ checkId, status }) => checkId === serfHealth && status === "passing"))
       throw otherAgentError(known.node);
@@ -279,6 +300,7 @@ export class Reboot {
     if (this.#pendingBoot === undefined) return;
     await this.#saveBootId(this.#pendingBoot);
     this.#pendingBoot = undefined;
+    this.#options.warnings?.clear(rebootCleanupFailing);
     this.#timer?.cancel();
   }
 

@@ -38,6 +38,8 @@ import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import { NameMap, sameName } from "../../types/names.ts";
+import { checkCannotRun } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
 import type { PluginCheckTypes } from "../checks/plugin-types.ts";
@@ -72,6 +74,7 @@ export interface RegistrationsOptions {
   readonly hooks: Hooks;
   readonly pluginTypes: PluginCheckTypes;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly persisted: LocalPersistence | undefined;
@@ -356,6 +359,7 @@ export class Registrations implements LocalApi {
     this.#deferred.delete(id);
     this.#ttlStates.forget(id);
     this.#state.removeCheck(id);
+    this.#options.warnings?.clear(checkCannotRun, id);
   }
 
   async updateTtl(id: string, status: "passing" | "warning" | "critical", output: string): Promise<void> {
@@ -424,6 +428,7 @@ export class Registrations implements LocalApi {
    */
   onCheckResult(checkId: string, status: CheckFields["status"], output: string): void {
     const config = this.#options.config();
+    if (status !== "critical") this.#options.warnings?.clear(checkCannotRun, checkId);
     const syncUrgency = this.#state.updateCheck(checkId, status, config.discardCheckOutput ? "" : output);
     const interval = config.checkUpdateInterval;
     if (syncUrgency === "later" && !this.#deferred.has(checkId)) {
@@ -525,6 +530,7 @@ export class Registrations implements LocalApi {
       if (isOverridden) continue;
 
       this.#options.logger.log("warn", "Check cannot run", { check: id, error: message });
+      this.#options.warnings?.raise(checkCannotRun, `The check "${id}" is critical: ${message}`, id);
       this.onCheckResult(id, "critical", message);
     }
   }
@@ -674,6 +680,7 @@ export class Registrations implements LocalApi {
       this.#addCheck({ ...definition, status: "critical" });
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
+      this.#options.warnings?.raise(checkCannotRun, `The check "${id}" was not restored: ${messageOf(error)}`, id);
     }
   }
 
@@ -694,6 +701,7 @@ export class Registrations implements LocalApi {
     const { status, output } = earlier ?? fields;
     if (earlier === undefined) this.#state.untestedChecks.add(definition.id);
     this.#state.setCheck({ ...fields, status, output }, definition.token, isFromFile);
+    this.#options.warnings?.clear(checkCannotRun, definition.id);
   }
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {

@@ -17,6 +17,7 @@ import { withSourceAddress } from "../../ports/streams.ts";
 import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
@@ -27,10 +28,12 @@ import { ClusterHealthMonitor } from "../leader/health.ts";
 import { NodeIdentityGuard } from "../leader/identities.ts";
 import { Leader } from "../leader/leader.ts";
 import { SessionExpiry } from "../leader/sessions.ts";
+import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
+import { ServerCallMetrics } from "./call-metrics.ts";
 import { createServerClusterApi } from "./cluster.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
@@ -40,6 +43,7 @@ import type { createRpcListener } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { PeerRequests } from "./peer-requests.ts";
+import { PeerWarnings } from "./peer-warnings.ts";
 import { StateMachine } from "./raft/fsm.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -68,20 +72,20 @@ export function assembleServer(options: RoleOptions, logger: Logger, network: Se
 
 /** Gossip, the connections to other servers, Raft and its state machine. */
 function createConsensus(options: RoleOptions, logger: Logger, network: ServerNetwork | undefined) {
-  const { runtime, storage, tls, config, currentConfig, nodeId, createPool, onCall } = options;
+  const { runtime, storage, tls, config, currentConfig, nodeId, createPool } = options;
   const { clock, crypto, random } = runtime;
   const { datacenter } = config;
   const sockets = createPool !== undefined;
   const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
-  const responses = createResponseBudget("forwardedResponses", runtime, logger);
+  const responses = createResponseBudget("forwardedResponses", runtime, logger, options.warnings);
   const serversOf: DatacenterRouterOptions["serversOf"] = (name, settings) => {
     const secured = streamsTo(name);
     return secured && network?.createClientServers({ ...settings, streams: secured, responses });
   };
 
-  const members = new Members({ runtime, storage, config, nodeId, createPool, onCall, logger, agentLogger: options.logger });
+  const members = new Members({ ...options, logger, agentLogger: options.logger });
   const datacenters = new DatacenterRouter({
     compression: runtime.compression,
     clock,
@@ -119,12 +123,15 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     raft,
     requests,
   });
-  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap };
+  const { warnings, onFullSyncNeeded: onReconnected } = options;
+  const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
+  const peerWarnings = new PeerWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, peerWarnings };
 }
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
 function createReplica(options: RoleOptions, logger: Logger, peers: Peers, sockets: boolean) {
-  const { runtime, storage, config, nodeId, cacheBudget } = options;
+  const { runtime, storage, config, nodeId, cacheBudget, warnings } = options;
   const { clock, metrics, memory } = runtime;
   const catalog = new Catalog();
   cacheBudget.caches.push({
@@ -143,12 +150,13 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
   });
   // The budget limits the Raft log, and leaves that log out of its figures.
   const apart = { logBytes: () => raft.logBytes, connectionBytes: () => runtime.streams?.budget?.().bytes ?? 0 };
-  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, ...apart });
+  const budget = new MemoryBudget({ memory, clock, logger, warnings, metrics, catalog, cacheBudget, ...apart });
   const { logBytesMax } = budget;
   const disk = new DiskBudget({
     storage,
     clock,
     logger,
+    warnings,
     metrics,
     nodeId,
     nodeName: config.nodeName,
@@ -164,6 +172,7 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
     nodeId,
     sockets,
     logger,
+    warnings,
     peers,
     state,
     logBytesMax,
@@ -179,7 +188,18 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
-  const queryCache = createQueryCache({ watchMemory, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const refusals = new RefusalLog(clock, logger);
+  const queryCache = createQueryCache({
+    watchMemory,
+    refusals,
+    config,
+    catalog,
+    clock,
+    random,
+    meta,
+    cacheBudget,
+    metrics: storeMetrics,
+  });
   const holdTimeout = () => currentConfig().rpcHoldTimeout;
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
@@ -187,9 +207,17 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const requestLimiter = new RequestLimiter({
     clock,
     logger: logger.child("rpc-rate-limit"),
+    warnings: options.warnings,
     metrics,
     limits: () => currentConfig().limits.requestLimits,
     isLeader: () => raft.isLeader(),
+  });
+  const callMetrics = new ServerCallMetrics({
+    clock,
+    metrics,
+    currentConfig,
+    isLeader: () => raft.isLeader(),
+    datacenters: () => datacenters.names(),
   });
   const store: ServerStore = new ServerStore({
     clock,
@@ -205,26 +233,28 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     sessions,
     requests,
     requestLimiter,
-    refusals: new RefusalLog(clock, logger),
+    refusals,
+    isolationReason: () => consensus.peerWarnings.isolationReason,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
+  const checkServers = () => datacenters.checkAvailability(primary);
   const resolver = config.acl.isEnabled
-    ? serverResolver({ clock, crypto, config, catalog, store, fetch, cacheBudget })
+    ? new MeasuredResolver(serverResolver({ ...runtime, config, catalog, store, fetch, checkServers, cacheBudget }), runtime)
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
-  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter };
+  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter, callMetrics };
 }
 
 /** The work that only the leader does. */
 function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store, queryCache }: Stores) {
-  const { runtime, config, currentConfig, nodeId } = options;
+  const { runtime, config, currentConfig, nodeId, warnings } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, disk, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
-  const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
+  const autopilot = new Autopilot({ ...commonOptions, warnings, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
   const archives = new Archiver({
     clock,
@@ -251,6 +281,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const leader = new Leader({
     clock,
     logger,
+    warnings,
     metrics,
     alarms,
     config,

@@ -33,6 +33,9 @@ import type { Cancel } from "../../types/cancel.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { type AgentError, noPathToDatacenter, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Problem } from "../../warnings/group.ts";
+import { datacenterUnreachable } from "../../warnings/network.ts";
+import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";
@@ -91,6 +94,13 @@ export class DatacenterRouter {
    */
   store(datacenter: string): ClientStore {
     return this.#servers(datacenter).store;
+  }
+
+  /** Finds out whether the servers of another datacenter can look up tokens. Never rejects. */
+  async checkAvailability(datacenter: string): Promise<ServerAvailability> {
+    // A shutdown forgets all datacenters, which says nothing about them.
+    if (this.#stopping !== undefined) return "unknown";
+    return this.#others.get(datacenter)?.checkAvailability(datacenter) ?? "down";
   }
 
   /** Returns the archives of another datacenter. Throws like {@link store}. */
@@ -181,6 +191,20 @@ export class DatacenterRouter {
       areaId,
       coordinates: maps.get(datacenter) as { node: string; coordinate: Coordinate }[],
     }));
+  }
+
+  /** Returns the datacenters of which no server responds, and asks their servers again soon. */
+  checkReachability(): readonly Problem[] {
+    const problems: Problem[] = [];
+    for (const [datacenter, servers] of this.#others) {
+      const failures = servers.connectionFailures();
+      if (failures.length === 0) continue;
+      // Without requests, the repair would go unnoticed for minutes. An offline list pings by itself.
+      if (!servers.offline) servers.checkServers();
+      const cause = failures.map(({ description }) => description).join("; ");
+      problems.push({ type: datacenterUnreachable, cause, subject: datacenter });
+    }
+    return problems;
   }
 
   /** Ends all waiting calls. Their error says that the agent is closing. */

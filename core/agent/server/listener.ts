@@ -26,8 +26,10 @@ import { firstByte } from "../../rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../rpc/server.ts";
 import type { AgentTls } from "../../tls/tls.ts";
 import { AgentError } from "../../types/errors.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import { RpcRequestObserver } from "../requests/rpc.ts";
+import type { ServerCallMetrics } from "./call-metrics.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { type SubscribeOptions, subscribeHandlers } from "./subscriptions/rpc.ts";
@@ -38,6 +40,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly config: AgentConfig;
   readonly currentConfig: () => AgentConfig;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly handlers: ReadonlyMap<string, RpcHandler>;
   /** Methods that a caller without a client certificate may use. */
   readonly unverifiedMethods: readonly string[];
@@ -47,6 +50,7 @@ export interface ListenerOptions extends Pick<SubscribeOptions, "catalog" | "sto
   readonly peers: Peers;
   readonly requestLimiter: RequestLimiter;
   readonly requests: RequestsApi;
+  readonly callMetrics: ServerCallMetrics;
   /** Undefined without ACLs. */
   readonly resolver: Resolver | undefined;
   /** Undefined if archives are not supported. */
@@ -86,9 +90,10 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
     streams,
     clock,
     logger: logger.child("rpc"),
+    warnings: options.warnings,
     metrics,
     at: { host: config.bindAddr, port: config.ports.server },
-    handlers: withRequestLimits(options.requestLimiter, [
+    handlers: withLimitsAndMetrics(options, [
       ...withDatacenterForwarding(handlers, {
         datacenter,
         forward: async (to, method, args, cancel) => datacenters.forward(to, method, await leaving(args, options), cancel),
@@ -113,14 +118,17 @@ export function createRpcListener(options: ListenerOptions): RpcServer {
 }
 
 /** As in Consul, a call for another datacenter counts here, and again at the server there. */
-function withRequestLimits(limiter: RequestLimiter, handlers: readonly NamedHandler[]): ReadonlyMap<string, RpcHandler> {
+function withLimitsAndMetrics(
+  { requestLimiter, callMetrics }: ListenerOptions,
+  handlers: readonly NamedHandler[],
+): ReadonlyMap<string, RpcHandler> {
   const limited = (handler: RpcHandler): RpcHandler => {
     return (args, call) => {
-      limiter.admitMethod(call.method, call.from.host);
+      requestLimiter.admitMethod(call.method, call.from.host);
       return handler(args, call);
     };
   };
-  return new Map(handlers.map(([method, handler]) => [method, limited(handler)]));
+  return new Map(handlers.map(([method, handler]) => [method, limited(callMetrics.measuredHandler(handler))]));
 }
 
 function snapshotsOf(datacenter: string, { config, datacenters, snapshots }: ListenerOptions): SnapshotApi {

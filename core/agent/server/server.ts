@@ -9,6 +9,7 @@
  *   datacenters.ts      requests to remote datacenters
  *   initial-restore.ts  a new cluster that begins with a snapshot
  */
+
 import type { AclApi } from "../../api/acl.ts";
 import type { SnapshotApi } from "../../api/archive.ts";
 import type { InternalClusterApi, Member } from "../../api/cluster.ts";
@@ -25,6 +26,7 @@ import { type Bytes, emptyBytes } from "../../types/bytes.ts";
 import { badRequest, messageOf, noLeader, unreachable } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
+import { WarningGroup } from "../../warnings/group.ts";
 import type { KeyringOperations } from "../members/keyring.ts";
 import { serverOf } from "../members/servers.ts";
 import type { Role, RoleOptions } from "../role.ts";
@@ -33,6 +35,7 @@ import type { AutopilotOperations } from "./autopilot.ts";
 import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
 import { decodeRequest } from "./peer-requests.ts";
+import { updateRaftWarnings } from "./raft-warnings.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
@@ -60,6 +63,7 @@ class Server implements Role {
   readonly #emitGauges: () => void;
   readonly #emitServiceGauges: (isLeader: boolean) => void;
   readonly #network: ServerNetwork | undefined;
+  readonly #datacenterWarnings: WarningGroup;
   #listener: RpcServer | undefined;
   #hadLeader = false;
   #isLeaving = false;
@@ -82,12 +86,14 @@ class Server implements Role {
     this.#components = components;
     this.#emitGauges = createServerGaugeEmitter({ clock, metrics, nodeId, config, raft, sessions, queryCache, catalog, members });
     this.#emitServiceGauges = createServiceGaugeEmitter(clock, metrics, catalog);
+    this.#datacenterWarnings = new WarningGroup(options.warnings);
     this.acl = acl;
-    this.store = aclStore ?? store;
+    const { callMetrics } = components;
+    this.store = callMetrics.measuredStore(aclStore ?? store);
     this.cluster = components.cluster;
     this.requestLimiter = requestLimiter;
     this.rpc = new ServerRpc(
-      { datacenter, acl, store: this.store, members, datacenters, requestLimiter },
+      { datacenter, acl, store: aclStore ?? store, members, datacenters, requestLimiter, callMetrics },
       components.endpoints.handlers,
     );
     this.server = {
@@ -166,7 +172,7 @@ class Server implements Role {
     const { catalog, store, lag, acl, resolver, peers, datacenters, snapshots } = this.#components;
     store.dependOn(extensions(queryPrerequisites));
     store.refuseRestores(extensions(restoreBlockers)[0]);
-    const methods = extensions(rpcMethods);
+    const methods = [...this.#options.agentRpcMethods(), ...extensions(rpcMethods)];
     for (const method of methods) this.rpc.register(method);
     const unverifiedMethods = methods.filter((method) => method.allowsUnverifiedCallers).map(({ name }) => name);
     const { handlers } = this.rpc;
@@ -176,10 +182,11 @@ class Server implements Role {
       config,
       currentConfig,
       logger: this.#logger,
+      warnings: this.#options.warnings,
       catalog,
       store,
       lag,
-      aclStore: this.store,
+      aclStore: this.rpc.store,
       acl,
       resolver,
       peers,
@@ -188,6 +195,7 @@ class Server implements Role {
       handlers,
       requestLimiter: this.requestLimiter,
       requests: this.#options.requests,
+      callMetrics: this.#components.callMetrics,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });
@@ -199,6 +207,10 @@ class Server implements Role {
     this.requestLimiter.admitMethod("Internal.EventFire");
     if (datacenter === "" || datacenter === this.#options.config.datacenter) await members.fireEvent(name, payload);
     else await datacenters.store(datacenter).fireEvent(name, payload, where);
+  }
+
+  sendDirect(to: readonly Member[], payload: Bytes): void {
+    this.#components.members.lan?.sendDirect(to, payload);
   }
 
   /** Resolves when the catalog accepts writes, and the leader routines have started. */
@@ -287,6 +299,14 @@ class Server implements Role {
     this.#components.budget.emitMetrics();
     this.#components.disk.emitMetrics();
     this.#components.members.emitMetrics();
+    updateRaftWarnings(this.#options.warnings, this.#components);
+  }
+
+  updateWarnings(): void {
+    const { gossipWarnings, peerWarnings, datacenters } = this.#components;
+    gossipWarnings.update();
+    if (!this.#isLeaving) peerWarnings.update();
+    this.#datacenterWarnings.set(datacenters.checkReachability());
   }
 
   stats(): Readonly<Record<string, StringMap>> {
@@ -306,7 +326,9 @@ class Server implements Role {
       const configured = parseAddress(address);
       if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [...vacated] });
     }
-    for (const { id, address, reachable } of members.servers())
+    const servers = members.servers();
+    this.#components.peerWarnings.onServers(servers);
+    for (const { id, address, reachable } of servers)
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);
   }

@@ -8,9 +8,11 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { Ca } from "../../../plugins/connect/ca/ca.ts";
 import { CaLeaderRoutine } from "../../../plugins/connect/ca/leader.ts";
 import { CaProvider } from "../../../plugins/connect/ca/provider.ts";
+import { RootExpiryMonitor } from "../../../plugins/connect/ca/root-expiry.ts";
 import { leafValidity } from "../../../plugins/connect/ca/roots.ts";
 import { SigningLimit } from "../../../plugins/connect/ca/signing-limit.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { waitFor } from "../../support/wait-limit.ts";
 
@@ -21,6 +23,8 @@ const lifetimes = { LeafCertTTL: "1h", IntermediateCertTTL: "4h" };
 class Leader {
   readonly catalog = new Catalog();
   readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
+  readonly warnings = new RaisedWarnings();
+  writeFailure: Error | undefined;
   readonly provider: CaProvider;
   readonly routine: CaLeaderRoutine;
   readonly #ca: Ca;
@@ -31,6 +35,7 @@ class Leader {
     const connect = { isEnabled: true, caConfig: lifetimes };
     const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {} };
     const write = async (command: Command) => {
+      if (this.writeFailure) throw this.writeFailure;
       const result = catalog.apply(catalog.lastIndex + 1, command);
       catalog.watches.flush();
       return result;
@@ -42,6 +47,7 @@ class Leader {
       currentConfig: () => config,
       runtime: { certificates, clock, crypto: createCrypto() },
       logger: { log: () => {} },
+      warnings: this.warnings,
       tokens: { get: () => "" },
       store: { fresh: async () => {}, write },
       datacenters: { store: () => primary },
@@ -80,6 +86,39 @@ class Leader {
     return this.catalog.ca!;
   }
 }
+
+describe("warnings about the CA", () => {
+  it("mesh-ca-failing is raised until the first root is created", async () => {
+    const leader = new Leader(new VirtualClock());
+    leader.writeFailure = new Error("out of memory");
+    await assert.rejects(leader.provider.prepare());
+    assert.deepEqual(leader.warnings.names, ["mesh-ca-failing"]);
+    leader.writeFailure = undefined;
+    await leader.provider.prepare();
+    assert.deepEqual(leader.warnings.names, []);
+  });
+
+  for (const end of ["a rotation", "the end of the leadership"])
+    it(`mesh-root-expiring begins 30 days before mesh-root-expired, and ${end} clears them`, async () => {
+      const clock = new VirtualClock();
+      const leader = new Leader(clock);
+      const { catalog, warnings } = leader;
+      const monitor = new RootExpiryMonitor({ catalog, clock, warnings });
+      const warningsWithDaysLeft = async (days: number) => {
+        clock.wallOffset += leader.record.root.notAfter - days * 24 * hour - clock.wall();
+        await clock.advance(60_000);
+        return warnings.names;
+      };
+      monitor.start();
+      await leader.provider.prepare();
+      assert.deepEqual(await warningsWithDaysLeft(31), []);
+      assert.deepEqual(await warningsWithDaysLeft(29), ["mesh-root-expiring"]);
+      assert.deepEqual(await warningsWithDaysLeft(0), ["mesh-root-expired"]);
+      if (end === "a rotation") await leader.rotate();
+      else monitor.stop();
+      assert.deepEqual(warnings.names, []);
+    });
+});
 
 describe("CaLeaderRoutine", () => {
   it("CaLeaderRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {
@@ -161,7 +200,7 @@ describe("CaLeaderRoutine", () => {
 describe("SigningLimit", () => {
   it("the CSR rate limit serves other callers while one floods it, and leaves no timer", async () => {
     const clock = new VirtualClock();
-    const limit = new SigningLimit(clock);
+    const limit = new SigningLimit(clock, { log: () => true });
     const send = (sender: string) =>
       limit.run(sender, { perSecondMax: 50, concurrentMax: 0 }, async () => sender).catch(() => "");
     for (let count = 0; count < 1000; count++) void send("flood");
@@ -176,10 +215,12 @@ describe("SigningLimit", () => {
   ] as const)
     it(`the CSR rate and concurrency limits admit ${expected} of 20 simultaneous requests`, async () => {
       const clock = new VirtualClock();
-      const limit = new SigningLimit(clock);
+      const logged: string[] = [];
+      const limit = new SigningLimit(clock, { log: (message) => logged.push(message) > 0 });
       const work = () => new Promise<void>((resolve) => clock.after(1000, resolve));
       const outcomes = Promise.allSettled(Array.from({ length: 20 }, () => limit.run("a", limits, work)));
       await clock.advance(2000);
       assert.equal((await outcomes).filter(({ status }) => status === "fulfilled").length, expected);
+      assert.match(logged[0] ?? "", /Raise the CA's CSRMaxPerSecond.*CSRMaxConcurrent/);
     });
 });

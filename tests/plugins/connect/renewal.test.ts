@@ -3,6 +3,7 @@
 import type { StoreApi } from "../../../core/api/store.ts";
 import type { Certificates } from "../../../core/ports/certificates.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
+import { noWarnings } from "../../../core/warnings/warnings.ts";
 import { AutoEncrypt } from "../../../plugins/connect/auto-encrypt.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -21,6 +22,7 @@ async function client(servers: { root: string; rejection?: string | undefined; i
     describe: async () => ({ notBefore: 0, notAfter: 100 * minute }),
   };
   const subject = new AutoEncrypt({
+    warnings: noWarnings,
     clock,
     random: constantRandom(0.5),
     logger: { log: () => {} } as unknown as Logger,

@@ -4,7 +4,6 @@ import { commitTime, gaugeOf, intervalStartTime, type Metrics, memoryUse, reques
 import { self } from "../base/agent.ts";
 import { formatCount } from "../base/messages.ts";
 import { hour } from "../base/time.ts";
-import { HealthIcon } from "../parts/parts.ts";
 import { Chart } from "./chart.tsx";
 import { t } from "./messages.ts";
 
@@ -45,13 +44,6 @@ export function Charts({ metrics }: { metrics: Metrics }) {
   const inMebibytes = (name: string, bytesOf: Parameters<typeof series>[1]) =>
     series(name, (sample) => bytesOf(sample) && bytesOf(sample)! / mebibyte);
   const { memory } = samples.at(-1)!;
-  const health = memory?.state === "full" ? "crit" : "warn";
-  const state = memory && memory.state !== "ok" && (
-    <span class={`state ${health}`}>
-      <HealthIcon health={health} />
-      {t.memoryStates[memory.state]}
-    </span>
-  );
   return (
     <div class="cols level charts">
       <Chart
@@ -74,7 +66,6 @@ export function Charts({ metrics }: { metrics: Metrics }) {
       />
       <Chart
         title={t.memory}
-        beside={state}
         times={times}
         series={[
           memory ? inMebibytes(t.data, ({ memory }) => memory?.usedBytes) : inMebibytes(t.heap, ({ heapBytes }) => heapBytes),

@@ -6,6 +6,7 @@
  *   spans.ts  history.ts        since when, and the last 24 hours
  *   members.ts                  the servers, roles, versions and round trips
  *   servers.ts                  the health of the servers in words
+ *   warnings.ts  warning-list.tsx  the agents' warnings, and health data that is out of date
  *   owner.ts  repairs.tsx       maintenance, removal, running a check
  *   search.ts  listing.tsx      the lists of services and of nodes
  *   detail.tsx                  the frame of one service or node

@@ -11,6 +11,7 @@ import { t } from "./messages.ts";
 import type { Catalog, Meta, Node, Service } from "./model.ts";
 import { commandsOf, maintenanceCommand } from "./repairs.tsx";
 import { closestMatch } from "./search.ts";
+import { useShownHealth } from "./warnings.ts";
 
 type Listed = Node | Service;
 
@@ -51,6 +52,7 @@ export function DetailHead(props: {
   };
   const commands = commandsOf(subject);
   const maintain = maintenanceCommand([subject]);
+  const shownHealth = useShownHealth();
   useCommands(commands);
   useKeys({ "[": step(-1), "]": step(1), Escape: () => navigate(list) });
   return (
@@ -61,7 +63,7 @@ export function DetailHead(props: {
         <span class="cut">{displayName(subject.name)}</span>
       </div>
       <div class="head detail">
-        <HealthIcon health={subject.health} spoken />
+        <HealthIcon health={shownHealth(subject)} spoken />
         <h1>{displayName(subject.name)}</h1>
         {props.children}
         <CommandButton class="slim" command={maintain}>

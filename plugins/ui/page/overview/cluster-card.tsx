@@ -1,4 +1,4 @@
-import { backupState, type SnapshotSchedule } from "../../rules/backup.ts";
+import type { SnapshotSchedule } from "../../rules/backup.ts";
 import type { ClusterHealth } from "../../rules/cluster.ts";
 import { useLive } from "../base/live.ts";
 import { displayName, formatCount } from "../base/messages.ts";
@@ -8,8 +8,9 @@ import { Card, PropertyList } from "../catalog/detail.tsx";
 import type { RecentHistory } from "../catalog/history.ts";
 import { useNodesWithGossipFallback } from "../catalog/members.ts";
 import { t as common } from "../catalog/messages.ts";
-import { type Catalog, countWithHealth } from "../catalog/model.ts";
+import type { Catalog } from "../catalog/model.ts";
 import { healthByClusterState } from "../catalog/servers.ts";
+import { useShownHealth } from "../catalog/warnings.ts";
 import { HealthIcon } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
@@ -25,15 +26,7 @@ function useKeyCount(): number | undefined {
 function useLastSnapshot() {
   const { data, error } = useLive<SnapshotSchedule>("operator/snapshot-schedule", { every: 10_000 });
   if (!data?.Enabled || error) return undefined;
-  const state = backupState(data);
-  const age = data.LastSuccess ? t.snapshotAge(durationText(1000 * data.LastSuccess.AgeSeconds)) : t.noSnapshot;
-  if (state !== "failing" && state !== "overdue") return age;
-  return (
-    <span class="state degraded" title={data.LastError}>
-      <HealthIcon health="degraded" />
-      {age} · {t.backupStates[state]}
-    </span>
-  );
+  return data.LastSuccess ? t.snapshotAge(durationText(1000 * data.LastSuccess.AgeSeconds)) : t.noSnapshot;
 }
 
 export function ClusterCard({
@@ -48,6 +41,8 @@ export function ClusterCard({
   const { instances } = catalog;
   const { state, leader, servers, tolerance } = cluster;
   const nodes = useNodesWithGossipFallback(catalog);
+  const shownHealth = useShownHealth();
+  const passing = instances.filter((instance) => shownHealth(instance) === "ok").length;
   const keys = useKeyCount();
   const lastSnapshot = useLastSnapshot();
   const election = past?.changes.findLast((change) => change.Kind === "leader");
@@ -95,10 +90,7 @@ export function ClusterCard({
               nodes.map(({ agent }) => (agent === "lost" ? "failed" : agent)),
             ),
           ],
-          [
-            common.instances,
-            healthByClusterState[state] !== "down" && t.instancesPassing(instances.length, countWithHealth(instances, "ok")),
-          ],
+          [common.instances, healthByClusterState[state] !== "down" && t.instancesPassing(instances.length, passing)],
           [t.keys, keys && formatCount(keys)],
           [t.lastSnapshot, lastSnapshot],
         ]}

@@ -17,6 +17,7 @@ import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/telemetry.ts";
 import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import { noPluginTypes } from "../checks/script.ts";
@@ -149,9 +150,15 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const config = { ...defaults, checkUpdateInterval: 10_000, ...given } as AgentConfig;
   const node: ReturnType<AntiEntropyOptions["node"]> = { ...ownNode, taggedAddresses: {}, meta: {} };
   const [log, state, hooks] = [[] as string[], new LocalState(clock), createHooks(() => {})];
-  const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log) };
+  const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log), warnings: new RaisedWarnings() };
   const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
-  const sync = new AntiEntropy({ ...ports, node: () => node, cluster, store: servers.store, tokens: { get: (kind) => kind } });
+  const sync = new AntiEntropy({
+    ...ports,
+    node: () => node,
+    cluster,
+    store: servers.store,
+    tokens: { get: (kind) => kind },
+  });
   const persisted = createLocalPersistence({ ...ports, files: disk, crypto });
   const local = new Registrations({
     pluginTypes: noPluginTypes,
@@ -185,7 +192,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
     await sync.pausedFor(() => local.reloadAll());
     await sync.sent(state.unsentKeys());
   };
-  return { local, state, sync, clock, disk, servers, config, node, hooks, log, stop, reload };
+  return { local, state, sync, clock, disk, servers, config, node, hooks, log, warnings: ports.warnings, stop, reload };
 }
 
 export type Agent = Awaited<ReturnType<typeof startAgent>>;
