@@ -6,7 +6,7 @@
  *   gRPC         plugins/grpc/server.ts ───┘   └─► audit sinks: writes and denials
  *
  * Counting uses the secret and the IP address as they arrive. identities.ts turns them into a token
- * and node names only for the few requests that are reported, and when somebody asks for the counts.
+ * and node names only for the few requests that are reported, and when the counts are read.
  */
 import type { BusiestCallers, FinishedRequest, RequestsApi } from "../../api/requests.ts";
 import { formatDuration } from "../../go/duration.ts";
@@ -114,13 +114,14 @@ export class RequestMonitor implements RequestsApi {
     };
   }
 
-  /** Waits a limited time until the sinks have settled all events so far. Never rejects. */
+  /**
+   * Waits until the sinks have settled all events so far. Rejects with `timeout` if one hangs,
+   * because a process with a thread that is stuck in a write may not be able to exit normally.
+   */
   async flushAudit(): Promise<void> {
     if (this.#deliveries.size === 0) return;
-    const { clock, logger } = this.#options;
-    await withTimeout(clock, auditFlushTimeout, Promise.all(this.#deliveries)).catch(() =>
-      logger.log("error", "Abandoned audit events that a sink has not written", { events: this.#deliveries.size }),
-    );
+    const message = `Abandoned audit events: a sink has not written them within ${auditFlushTimeout / 1000} s`;
+    await withTimeout(this.#options.clock, auditFlushTimeout, Promise.all(this.#deliveries), message);
   }
 
   async #logSlow(request: FinishedRequest): Promise<void> {
