@@ -14,7 +14,7 @@ export interface NodeWarnings {
   readonly warnings: readonly Warning[];
 }
 
-/** Covers the members that are alive, and that the caller may read. The lists are sorted by name. */
+/** Covers the live members that the caller may read. The lists are sorted by name. */
 export interface ClusterWarningList {
   /** The agents that have warnings. */
   readonly nodes: readonly NodeWarnings[];

@@ -347,7 +347,7 @@ export class GossipDriver {
     }
   }
 
-  /** Sends a user message over a stream. Never rejects: the message may be lost, like a datagram. */
+  /** Sends a user message over a stream. Never rejects, so the message may be lost. */
   async sendUserByStream(to: Address, payload: Bytes): Promise<void> {
     try {
       await this.#exchange(to, { kind: "user", payload }, this.#streamTimeout);

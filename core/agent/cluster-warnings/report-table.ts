@@ -8,7 +8,7 @@ import { startOf } from "./report-sender.ts";
 /** A report takes at most about 1 KiB. Those of further members are dropped. */
 export const reportsMax = 16_384;
 /** Enough for a cluster of `reportsMax` members. A forged report cannot ask for more. */
-export const reportLifetimeMax: Millis = 600_000;
+const reportLifetimeMax: Millis = 600_000;
 
 export class ReportTable {
   readonly #reports = new Map<string, { readonly report: WarningReport; readonly expiresAt: Millis }>();

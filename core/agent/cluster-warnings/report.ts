@@ -27,7 +27,7 @@ export interface ReportedWarning {
 }
 
 /** With these limits, a report fits into a direct message that is relayed. */
-export const warningsPerReportMax = 6;
+const warningsPerReportMax = 6;
 const codeLengthMax = 80;
 /** In the year 2248. Later times are refused, because not all numbers are valid dates. */
 export const sinceMax: EpochMillis = 2 ** 43;

@@ -14,7 +14,7 @@ export const defaultCoordinate: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], er
 /** The tag with the time at which an agent joined the LAN pool, in seconds since 1970. */
 export const startTag = "proconsul_start";
 
-/** The tag of the agents that report their warnings to the servers, and of servers that take them. */
+/** Marks the agents that report their warnings, and so the servers that take such reports. */
 export const warningsTag = "proconsul_warnings";
 
 export interface BoundPorts {

@@ -71,7 +71,7 @@ function nodeFields({ node, isServer, outOfDateReason, warnings }: NodeWarnings,
   };
 }
 
-export function warningFields({ code, severity, summary, subject, cause, remedy, since, consequences }: Warning) {
+function warningFields({ code, severity, summary, subject, cause, remedy, since, consequences }: Warning) {
   return {
     Code: code,
     Severity: severity,

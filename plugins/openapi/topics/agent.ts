@@ -71,7 +71,7 @@ const plugin = object({
   LastError: orNull(object({ Message: string, Time: time })),
 });
 
-export const warning = object({
+const warning = object({
   Code: [string, "A stable name, such as `servers-unreachable`. The troubleshooting guide has an entry for each."],
   Severity: [stringEnum("critical", "warning"), "`critical` if something does not work now."],
   Summary: [string, "What is wrong. The text is fixed for each code."],
