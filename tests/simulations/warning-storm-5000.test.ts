@@ -1,4 +1,4 @@
-/** Prints the table in docs/internals/gossip-simulation.md. */
+/** Prints a table like the one in docs/internals/gossip-simulation.md. */
 import { itSurvivesWarningStorm } from "./warning-storm.ts";
 
 itSurvivesWarningStorm(5000);
