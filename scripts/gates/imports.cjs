@@ -88,7 +88,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|limits|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

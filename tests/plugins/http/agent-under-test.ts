@@ -28,6 +28,7 @@ import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { Logger, LogLevel, LogMonitor, Metrics } from "../../../core/ports/telemetry.ts";
 import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
+import { Warnings } from "../../../core/warnings/warnings.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
 import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";
 import type { HttpApp } from "../../../plugins/http/app.ts";
@@ -141,6 +142,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
     tls: { serving: () => ({ verifyPeer: false }) },
     stats: () => ({ consul: { server: "true" } }),
     plugins: () => [],
+    warnings: new Warnings(clock),
     clusterWarnings: { list: notServed },
   } satisfies AgentApi & { config: AgentConfig };
   const followers = new Set<{ readonly level: LogLevel; readonly take: (line: string) => void }>();
