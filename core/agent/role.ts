@@ -11,6 +11,7 @@ import type { SnapshotApi } from "../api/archive.ts";
 import type { AutopilotApi } from "../api/autopilot.ts";
 import type { InternalClusterApi, Member } from "../api/cluster.ts";
 import type { KeyringApi } from "../api/keyring.ts";
+import type { RequestsApi } from "../api/requests.ts";
 import type { StoreApi } from "../api/store.ts";
 import type { Command } from "../catalog/model/commands.ts";
 import type { QueryKind } from "../catalog/model/queries.ts";
@@ -100,6 +101,7 @@ export interface RoleOptions {
   readonly nodeId: string;
   readonly tokens: AgentTokensApi;
   readonly denials: DenialLog;
+  readonly requests: RequestsApi;
   readonly cacheBudget: CacheBudget;
   readonly warnings: WarningSink;
   /** Undefined for an agent without a network. */

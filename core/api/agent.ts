@@ -31,6 +31,7 @@ import type { EventsApi } from "./events.ts";
 import type { KeyringApi } from "./keyring.ts";
 import type { LocalApi } from "./local.ts";
 import type { PluginStatus } from "./plugins.ts";
+import type { RequestsApi } from "./requests.ts";
 import type { StoreApi } from "./store.ts";
 
 /**
@@ -59,6 +60,8 @@ export interface AgentApi {
   readonly cache: CacheApi;
   /** @unstable */
   readonly cacheBudget?: CacheBudget;
+  /** @unstable */
+  readonly requests: RequestsApi;
   readonly local: LocalApi;
   readonly cluster: ClusterApi;
   readonly events: EventsApi;
@@ -80,9 +83,10 @@ export interface AgentApi {
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
   /**
    * Reads the configuration sources again, and applies the changes that are allowed at run time.
-   * Rejects with `config-invalid`.
+   * Resolves with the keys of the changed settings that need a restart. Rejects with
+   * `config-invalid`.
    */
-  reload(): Promise<void>;
+  reload(): Promise<readonly string[]>;
   /**
    * Leaves the cluster gracefully, then shuts the agent down. Resolves after the agent has left.
    * Rejects with `rejected` if the remaining servers could not go on without this one. The agent

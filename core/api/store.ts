@@ -1,4 +1,5 @@
 /** Queries and commands of the catalog, in this datacenter or in another. */
+
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type {
   Evaluation,
@@ -9,6 +10,7 @@ import type {
   ResultItemOf,
   StreamedEvaluation,
 } from "../catalog/model/queries.ts";
+import type { AuditDetails } from "../types/audit.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
@@ -42,6 +44,8 @@ export interface WriteOptions {
   readonly token?: string;
   /** As in {@link ReadOptions}. The write may be carried out anyway. */
   readonly cancel?: Cancel;
+  /** @unstable `agent.store.write` adds the command's targets and outcome to it. */
+  readonly audit?: AuditDetails | undefined;
 }
 
 export interface BlockingOptions {

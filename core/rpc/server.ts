@@ -31,10 +31,12 @@ import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
+import type { AuditDetails } from "../types/audit.ts";
 import type { Bytes } from "../types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../types/cancel.ts";
-import { AgentError, messageOf, rejected } from "../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import type { WarningSink } from "../warnings/warnings.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";
 import { StreamedBody } from "./streamed-body.ts";
@@ -61,17 +63,29 @@ export interface RpcCall {
   readonly push?: ((body: Encodable) => Promise<void>) | undefined;
   /** For a handler that holds more memory than a blocking query does. */
   readonly account?: Pick<ConnectionAccount, "take" | "give"> | undefined;
+  /** Set for a write while auditing is on. The handler adds the targets of the write to it. */
+  readonly audit?: AuditDetails | undefined;
+}
+
+/** Sees every call of a known method. Its methods do not throw. */
+export interface RpcObserver {
+  /** The result becomes the `audit` of the call. */
+  onCall(method: string, args: Fields): AuditDetails | undefined;
+  /** `begun` is monotonic. `error` is undefined after a success. */
+  onFinished(call: Pick<RpcCall, "method" | "from" | "audit">, args: Fields, begun: Millis, error?: unknown): void;
 }
 
 export interface RpcServerOptions {
   readonly streams: Streams;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics?: Metrics;
   /** Port 0 picks any free port. */
   readonly at: Address;
   /** By "Service.Method". */
   readonly handlers: ReadonlyMap<string, RpcHandler>;
+  readonly observer?: RpcObserver;
   readonly limits: RpcServerLimits;
   /** If undefined, connections that ask for TLS are refused. */
   readonly acceptor?: TlsAcceptor;
@@ -137,11 +151,11 @@ class Server implements RpcServer {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
     this.#turns = new SharedTurns(options.clock);
-    this.#refusals = new RefusalLog(options.clock, options.logger);
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     // The listener limits the total by the memory and the file descriptors.
     this.#semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(limits.descriptorsMax));
-    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare);
+    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare, this.#refusals);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
@@ -165,20 +179,23 @@ class Server implements RpcServer {
     const { logger } = this.#options;
     const client = stream.remote.host;
     if (this.#stopped || !this.#semaphore.take(client)) {
-      if (!this.#stopped) this.#refusals.log(tooManyConnections, { conn: from(stream) });
+      if (!this.#stopped) this.#refusals.log(tooManyConnections, { conn: from(stream) }, "connections at the server port");
       stream.abort(new AgentError("rate-limited", { message: "too many connections" }));
       return;
     }
     this.#accepted.add(1);
     this.#connections.set(stream, undefined);
     const leave = this.#unauthenticated.take(client, () => {
-      this.#refusals.log(`rpc: too many connections have not authenticated. ${descriptorsRemedy}`, { conn: from(stream) });
+      const message = `rpc: too many connections have not authenticated. ${descriptorsRemedy}`;
+      this.#refusals.log(message, { conn: from(stream) }, "file descriptors");
       stream.abort(new AgentError("connection-closed", { message: "too many connections have not authenticated" }));
     });
     try {
       await this.#dispatch(stream, leave);
     } catch (error) {
-      if (!this.#stopped && !isClosed(error)) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
+      // A limiter logs its own refusals, once a minute.
+      const isExpected = isClosed(error) || hasErrorCode(error, "rate-limited");
+      if (!this.#stopped && !isExpected) logger.log("error", `rpc: ${messageOf(error)}`, { conn: from(stream) });
       stream.abort(error instanceof Error ? error : new AgentError("connection-closed", { message: messageOf(error) }));
     } finally {
       leave();
@@ -403,16 +420,26 @@ class Server implements RpcServer {
     stream: ByteStream,
     cancel: Cancel,
   ): Promise<readonly Bytes[] | StreamedBody | undefined> {
+    const { clock, observer } = this.#options;
+    const begun = clock.monotonic();
+    let args: Fields | undefined;
+    let call: RpcCall | undefined;
+    let failure: unknown;
     try {
+      const { method } = request;
       const push = "cancel" in stream ? (reply: Encodable) => send(stream, encodeResponse(request, "", reply)) : undefined;
-      const call = { method: request.method, from: stream.remote, cancel, push, account: stream.account };
-      const body = await handler(new Fields(request.args), call);
+      args = new Fields(request.args);
+      call = { method, from: stream.remote, cancel, push, account: stream.account, audit: observer?.onCall(method, args) };
+      const body = await handler(args, call);
       return body instanceof StreamedBody ? body : encodeResponse(request, "", body);
     } catch (error) {
+      failure = error;
       this.#requestErrors.add(1);
       if (error instanceof AgentError && error.code === "closed") return undefined;
       // An empty error text would mean success.
       return encodeResponse(request, messageOf(error) || "internal error", {});
+    } finally {
+      if (call !== undefined && args !== undefined) observer?.onFinished(call, args, begun, failure);
     }
   }
 
@@ -423,7 +450,7 @@ class Server implements RpcServer {
   #malformedResponse(request: RpcRequest, decodeError: Malformed, stream: ByteStream): readonly Bytes[] {
     this.#requestErrors.add(1);
     const message = `rpc: ${decodeError.message}`;
-    if (decodeError.message === budgetExceededMessage) this.#refusals.log(message, { conn: from(stream) });
+    if (decodeError.message === budgetExceededMessage) this.#refusals.log(`${message}. ${budgetRemedy}`, { conn: from(stream) });
     else if (!isClosed(decodeError)) this.#options.logger.log("error", message, { conn: from(stream) });
     return encodeResponse(request, message, {});
   }
@@ -439,6 +466,7 @@ class Server implements RpcServer {
 }
 
 const tooManyConnections = "rpc: too many connections from one address. Raise limits.rpc_max_conns_per_client";
+const budgetRemedy = "Raise the memory limit. No setting allows more than 32 KiB for a request without a certificate";
 const connectionClosed = new AgentError("connection-closed", { message: "use of closed network connection" });
 
 const rejectReasons: ReadonlyMap<number, string> = new Map([

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent } from "../support/program.ts";
 import { root, temporaryFolder } from "../support/system.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 async function withAgent(hcl: string, act: (agent: RunningAgent) => Promise<void>, mebibytes = 16_384): Promise<void> {
   const agent = await RunningAgent.start({ args: ["-dev", `-hcl=${hcl}`], env: { CONSUL_MEMORY_MIB: String(mebibytes) } });
@@ -63,6 +64,17 @@ describe("configured limits", () => {
       for (const socket of sockets) socket.destroy();
     }));
 
+  it("connections that keep exceeding http_max_conns_per_client list limit-reached with that setting", () =>
+    withAgent("limits { http_max_conns_per_client = 5 }", async (agent) => {
+      const exceed = async (): Promise<string> => {
+        const sockets = Array.from({ length: 6 }, () => connect(agent.ports.http, agent.address).on("error", () => {}));
+        await Promise.any(sockets.map((socket) => once(socket.resume(), "close")));
+        for (const socket of sockets) socket.destroy();
+        return agent.output;
+      };
+      await waitFor(exceed, (log) => /code=limit-reached subject=limits\.http_max_conns_per_client/.test(log));
+    }));
+
   it("http_config.max_header_bytes raises the limit of a request's headers", () =>
     withAgent("http_config { max_header_bytes = 2000000 }", async (agent) => {
       const statusFor = async (length: number) =>
@@ -76,6 +88,12 @@ describe("configured limits", () => {
       for (const path of ["/v1/kv/key", "/v1/txn"]) await agent.request("PUT", path, "x".repeat(11));
       await agent.said(/too large\. Raise limits\.kv_max_value_size/);
       await agent.said(/too large\. Raise limits\.txn_max_req_len/);
+    }));
+
+  it("a value in a transaction that is too large is logged with the setting that allows it", () =>
+    withAgent("limits { kv_max_value_size = 10 }", async (agent) => {
+      await agent.request("PUT", "/v1/txn", JSON.stringify([{ KV: { Verb: "set", Key: "key", Value: btoa("x".repeat(11)) } }]));
+      await agent.said(/too large\. Raise limits\.kv_max_value_size/);
     }));
 
   it("a server whose memory is full names the setting that gives it more", () =>

@@ -6,6 +6,9 @@
  *   extend-cache, async-cache      its permissions go on     denied
  *   deny                           denied                    denied
  *   allow                          all but "acl"             all but "acl"
+ *
+ * Callers can overload the servers or this agent themselves, so a failed lookup proves no outage.
+ * `allow` applies only after `checkServers` has found one. Overload prolongs a cached token once.
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
@@ -15,8 +18,9 @@ import type { PolicyRecord, TokenWithRolesAndPolicies } from "../../catalog/mode
 import { LruCache } from "../../limits/lru-cache.ts";
 import { isRetryElsewhereError } from "../../limits/request-limit-errors.ts";
 import type { Timer } from "../../ports/clock.ts";
+import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../types/same.ts";
 import { PermissionWatches } from "./caller-watches.ts";
@@ -35,9 +39,18 @@ const lookupsMax = 512;
 const lookupTimeout: Millis = 10_000;
 const watchPeriod: Millis = 1000;
 
+/**
+ * "up": a server answers lookups, or says that they are too many. "down": none can answer them, for
+ * a reason other than load. "unknown": either may be true, as when a connection is closed at once.
+ */
+export type ServerAvailability = "up" | "down" | "unknown";
+
 export interface RemoteResolverOptions extends CallerFactoryOptions {
+  readonly metrics: Metrics;
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
+  /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
+  readonly checkServers: () => Promise<ServerAvailability>;
   /** Returns why no server can be reached, if that is known. It explains a lookup that times out. */
   readonly outageCause?: () => AgentError | undefined;
 }
@@ -46,8 +59,8 @@ interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
-  /** True if resource exhaustion kept the last lookup from an answer. */
-  wasCrowdedOut?: boolean;
+  /** True if overload kept the last lookup from an answer. */
+  wasOverloaded?: boolean;
 }
 
 export class RemoteResolver implements Resolver {
@@ -59,27 +72,36 @@ export class RemoteResolver implements Resolver {
   readonly #unknown = new LruCache<string, Millis>(unknownMax);
   readonly #lookups = new Map<string, Promise<Caller>>();
   readonly #policies: LruCache<string, PolicyRecord>;
+  readonly #hits: Counter;
+  readonly #misses: Counter;
   #nextCheck: Timer | undefined;
+  #availability: Promise<ServerAvailability> | undefined;
 
   constructor(options: RemoteResolverOptions) {
     this.#options = options;
     this.#callers = new CallerFactory(options);
+    this.#hits = options.metrics.counter("acl.token.cache_hit");
+    this.#misses = options.metrics.counter("acl.token.cache_miss");
     // An idle token must outlast an outage of the servers, even if it was used only once. So A1in
     // is half of the cache, and four times as large as the whole cache of Consul's client agents.
     const retention = { budget: options.cacheBudget, idleMax: Number.POSITIVE_INFINITY };
-    this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096, a1inMax: knownMax / 2 });
-    this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024, a1inMax: 512 });
+    this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096, newEntriesMax: knownMax / 2 });
+    this.#policies = new LruCache(policiesMax, { ...retention, entryBytes: 1024, newEntriesMax: 512 });
     this.#watches = new PermissionWatches({ clock: options.clock, holds: (caller) => this.#holds(caller) });
   }
 
   resolveNow(secret: string): Caller | undefined {
     const entry = this.#entryOf(secret);
-    return entry !== undefined && this.#isFresh(entry) ? entry.caller : undefined;
+    if (entry === undefined || !this.#isFresh(entry)) return undefined;
+    this.#hits.add(1);
+    return entry.caller;
   }
 
   async resolve(secret: string): Promise<Caller> {
     const { clock, config } = this.#options;
-    const cached = config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : this.resolveNow(secret);
+    const fresh = this.resolveNow(secret);
+    if (fresh === undefined) this.#misses.add(1);
+    const cached = fresh ?? (config.acl.downPolicy === "async-cache" ? this.#refreshBehind(secret) : undefined);
     const caller = cached ?? (await this.#lookUp(secret));
     if (hasExpired(caller.grants?.token, clock)) throw unknownTokenError();
     return caller;
@@ -153,28 +175,45 @@ export class RemoteResolver implements Resolver {
     return caller;
   }
 
-  #afterFailure(secret: string, cause: unknown): Caller {
-    const { clock, config } = this.#options;
-    const { downPolicy } = config.acl;
-    const code = cause instanceof AgentError ? cause.code : undefined;
-    const isOutage = code !== undefined && code !== "permission-denied";
-    const entry = this.#known.get(secret);
-    // Callers can cause resource exhaustion themselves. It gives them no permissions, and prolongs
-    // theirs only once.
-    const isOverloaded = code === "rate-limited" || code === "exhausted";
+  async #afterFailure(secret: string, cause: unknown): Promise<Caller> {
+    const { downPolicy } = this.#options.config.acl;
+    const mayBeOutage = cause instanceof AgentError && cause.code !== "permission-denied";
     const isExtending = downPolicy === "extend-cache" || downPolicy === "async-cache";
-    if (isOutage && isExtending && entry !== undefined && !(isOverloaded && entry.wasCrowdedOut)) {
-      entry.wasCrowdedOut = isOverloaded;
-      entry.freshUntil = clock.monotonic() + entry.ttl;
-      return entry.caller;
-    }
+    const entry = this.#known.get(secret);
+    if (mayBeOutage && isExtending && entry !== undefined && (await this.#extend(entry, cause))) return entry.caller;
+
     this.#forget(secret);
     // The token may well be valid, so its owner must be told to try again.
     if (isRetryElsewhereError(cause)) throw cause;
-    if (isOutage && downPolicy === "allow" && !isOverloaded) return this.#callers.withoutRules("allow");
-    const knownCause = code === "timeout" ? this.#options.outageCause?.() : undefined;
+    if (mayBeOutage && downPolicy === "allow" && (await this.#availabilityAfter(cause)) === "down")
+      return this.#callers.withoutRules("allow");
+    const knownCause = hasErrorCode(cause, "timeout") ? this.#options.outageCause?.() : undefined;
     const message = `${uncheckedTokenPrefix} (${messageOf(knownCause ?? cause)}). Only acl.tokens.agent_recovery works without servers`;
     throw new AgentError("permission-denied", { message, cause });
+  }
+
+  /**
+   * Prolongs the entry by its TTL, unless overload has caused two failures in a row. During an
+   * outage, the request does not wait for the check of the servers.
+   */
+  async #extend(entry: Entry, cause: AgentError): Promise<boolean> {
+    const isOverloaded = this.#availabilityAfter(cause).then((availability) => availability === "up");
+    if (entry.wasOverloaded && (await isOverloaded)) return false;
+
+    void isOverloaded.then((value) => {
+      entry.wasOverloaded = value;
+    });
+    entry.freshUntil = this.#options.clock.monotonic() + entry.ttl;
+    return true;
+  }
+
+  /** Lookups that fail at about the same time share one check. */
+  async #availabilityAfter({ code }: AgentError): Promise<ServerAvailability> {
+    if (code === "rate-limited" || code === "exhausted") return "up";
+    this.#availability ??= this.#options.checkServers().finally(() => {
+      this.#availability = undefined;
+    });
+    return this.#availability;
   }
 
   /** The anonymous token is missing until the first leader has made it. */

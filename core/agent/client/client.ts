@@ -25,6 +25,7 @@ import type { Bytes } from "../../types/bytes.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { RemoteResolver } from "../acl/remote-resolver.ts";
 import { GossipWarnings } from "../members/gossip-warnings.ts";
 import { Members } from "../members/members.ts";
@@ -73,7 +74,7 @@ export class Client implements Role {
           return secured.connect(to, how);
         },
       },
-      responses: createResponseBudget("responses", runtime, logger),
+      responses: createResponseBudget("responses", runtime, logger, options.warnings),
       clock,
       random: random.fork("client"),
       logger,
@@ -90,9 +91,11 @@ export class Client implements Role {
     this.#members = members;
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
+    const checkServers = () => servers.checkAvailability(config.datacenter);
     const outageCause = () => servers.connectionFailures()[0]?.error;
+    const resolverOptions = { ...runtime, config, fetch, checkServers, outageCause, cacheBudget };
     this.acl = config.acl.isEnabled
-      ? aclFromResolver(new RemoteResolver({ ...runtime, config, fetch, outageCause, cacheBudget }), options.denials)
+      ? aclFromResolver(new MeasuredResolver(new RemoteResolver(resolverOptions), runtime), options.denials)
       : disabledAclApi;
     this.store = store;
     this.client = { ...clientContext(options, plain, members), connect: () => servers.connect() };

@@ -17,6 +17,7 @@ import { withSourceAddress } from "../../ports/streams.ts";
 import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
 import { AclStore } from "../acl/store.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
@@ -32,8 +33,8 @@ import { KeyringOperations } from "../members/keyring.ts";
 import { Members } from "../members/members.ts";
 import type { RoleOptions } from "../role.ts";
 import { AutopilotOperations } from "./autopilot.ts";
+import { ServerCallMetrics } from "./call-metrics.ts";
 import { createServerClusterApi } from "./cluster.ts";
-import { ClusterWarnings } from "./cluster-warnings.ts";
 import { DatacenterRouter, type DatacenterRouterOptions } from "./datacenters.ts";
 import { DiskBudget } from "./disk-budget.ts";
 import { InitialRestore } from "./initial-restore.ts";
@@ -42,6 +43,7 @@ import type { createRpcListener } from "./listener.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { PeerCalls, raftStatsOf } from "./peer-calls.ts";
 import { PeerRequests } from "./peer-requests.ts";
+import { PeerWarnings } from "./peer-warnings.ts";
 import { StateMachine } from "./raft/fsm.ts";
 import { RaftNode } from "./raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -77,7 +79,7 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
   const plain = sockets && runtime.streams !== undefined ? withSourceAddress(runtime.streams, config.bindAddr) : undefined;
   const streamsTo = (datacenter: string) => plain && tls.secured(plain, { datacenter });
   const streams = streamsTo(datacenter);
-  const responses = createResponseBudget("forwardedResponses", runtime, logger);
+  const responses = createResponseBudget("forwardedResponses", runtime, logger, options.warnings);
   const serversOf: DatacenterRouterOptions["serversOf"] = (name, settings) => {
     const secured = streamsTo(name);
     return secured && network?.createClientServers({ ...settings, streams: secured, responses });
@@ -121,15 +123,15 @@ function createConsensus(options: RoleOptions, logger: Logger, network: ServerNe
     raft,
     requests,
   });
-  const { warnings } = options;
+  const { warnings, onFullSyncNeeded: onReconnected } = options;
   const gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings, members });
-  const clusterWarnings = new ClusterWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap });
-  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, clusterWarnings };
+  const peerWarnings = new PeerWarnings({ clock, warnings, nodeId, tls, members, peers, raft, bootstrap, onReconnected });
+  return { ...replica, members, datacenters, peers, requests, identities, calls, bootstrap, gossipWarnings, peerWarnings };
 }
 
 /** The catalog, its Raft log, and their limits in memory and on the disk. */
 function createReplica(options: RoleOptions, logger: Logger, peers: Peers, sockets: boolean) {
-  const { runtime, storage, config, nodeId, cacheBudget } = options;
+  const { runtime, storage, config, nodeId, cacheBudget, warnings } = options;
   const { clock, metrics, memory } = runtime;
   const catalog = new Catalog();
   cacheBudget.caches.push({
@@ -148,12 +150,13 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
   });
   // The budget limits the Raft log, and leaves that log out of its figures.
   const apart = { logBytes: () => raft.logBytes, connectionBytes: () => runtime.streams?.budget?.().bytes ?? 0 };
-  const budget = new MemoryBudget({ memory, clock, logger, metrics, catalog, cacheBudget, ...apart });
+  const budget = new MemoryBudget({ memory, clock, logger, warnings, metrics, catalog, cacheBudget, ...apart });
   const { logBytesMax } = budget;
   const disk = new DiskBudget({
     storage,
     clock,
     logger,
+    warnings,
     metrics,
     nodeId,
     nodeName: config.nodeName,
@@ -169,6 +172,7 @@ function createReplica(options: RoleOptions, logger: Logger, peers: Peers, socke
     nodeId,
     sockets,
     logger,
+    warnings,
     peers,
     state,
     logBytesMax,
@@ -184,7 +188,18 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
-  const queryCache = createQueryCache({ watchMemory, config, catalog, clock, random, meta, cacheBudget, metrics: storeMetrics });
+  const refusals = new RefusalLog(clock, logger);
+  const queryCache = createQueryCache({
+    watchMemory,
+    refusals,
+    config,
+    catalog,
+    clock,
+    random,
+    meta,
+    cacheBudget,
+    metrics: storeMetrics,
+  });
   const holdTimeout = () => currentConfig().rpcHoldTimeout;
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
@@ -192,9 +207,17 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const requestLimiter = new RequestLimiter({
     clock,
     logger: logger.child("rpc-rate-limit"),
+    warnings: options.warnings,
     metrics,
     limits: () => currentConfig().limits.requestLimits,
     isLeader: () => raft.isLeader(),
+  });
+  const callMetrics = new ServerCallMetrics({
+    clock,
+    metrics,
+    currentConfig,
+    isLeader: () => raft.isLeader(),
+    datacenters: () => datacenters.names(),
   });
   const store: ServerStore = new ServerStore({
     clock,
@@ -210,27 +233,28 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
     sessions,
     requests,
     requestLimiter,
-    refusals: new RefusalLog(clock, logger),
-    isolationReason: () => consensus.clusterWarnings.isolationReason,
+    refusals,
+    isolationReason: () => consensus.peerWarnings.isolationReason,
   });
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
+  const checkServers = () => datacenters.checkAvailability(primary);
   const resolver = config.acl.isEnabled
-    ? serverResolver({ clock, crypto, config, catalog, store, fetch, cacheBudget })
+    ? new MeasuredResolver(serverResolver({ ...runtime, config, catalog, store, fetch, checkServers, cacheBudget }), runtime)
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });
-  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter };
+  return { queryCache, lag, sessions, store, resolver, acl, aclStore, requestLimiter, callMetrics };
 }
 
 /** The work that only the leader does. */
 function createLeadership(options: RoleOptions, logger: Logger, consensus: Consensus, { sessions, store, queryCache }: Stores) {
-  const { runtime, config, currentConfig, nodeId } = options;
+  const { runtime, config, currentConfig, nodeId, warnings } = options;
   const { clock, crypto, metrics, alarms } = runtime;
   const { catalog, state, raft, budget, disk, members, identities, peers, requests, calls } = consensus;
   const commonOptions = { clock, logger: logger.child("autopilot"), nodeId, config, currentConfig, catalog, raft, identities };
-  const autopilot = new Autopilot({ ...commonOptions, members, peers, requests });
+  const autopilot = new Autopilot({ ...commonOptions, warnings, members, peers, requests });
   const health = new ClusterHealthMonitor({ ...commonOptions, metrics, calls });
   const archives = new Archiver({
     clock,
@@ -257,6 +281,7 @@ function createLeadership(options: RoleOptions, logger: Logger, consensus: Conse
   const leader = new Leader({
     clock,
     logger,
+    warnings,
     metrics,
     alarms,
     config,

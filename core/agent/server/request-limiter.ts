@@ -14,17 +14,17 @@ import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { readMethods } from "../../endpoints/methods.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
+import { RefusalLog } from "../../limits/refusal-log.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 
 type OperationType = "read" | "write";
 
 /** As in Consul, a burst may use up the requests of this many seconds. */
 const burstSeconds = 10;
-/** The shortest time between two log lines about the same limit. */
-const logInterval: Millis = 10_000;
 /** The source of a request that did not come through the server port. */
 const localSource = "local";
 
@@ -76,9 +76,19 @@ const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
   txn: "Txn.Apply",
 };
 
+export function methodOfCommand(kind: Command["kind"]): string {
+  return methodsOfCommands[kind] ?? kind;
+}
+
+export function methodOfQuery(kind: QueryKind): string {
+  const methods: Partial<Record<QueryKind, { readonly method: string }>> = readMethods;
+  return methods[kind]?.method ?? kind;
+}
+
 export interface RequestLimiterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   /** A reload may change them. */
   readonly limits: () => AgentConfig["limits"]["requestLimits"];
@@ -89,10 +99,11 @@ export interface RequestLimiterOptions {
 export class RequestLimiter {
   readonly #options: RequestLimiterOptions;
   readonly #buckets: Partial<Record<string, { readonly rate: number; readonly limit: RateLimit }>> = {};
-  readonly #nextLogAt: Record<OperationType, Millis> = { read: Number.NEGATIVE_INFINITY, write: Number.NEGATIVE_INFINITY };
+  readonly #refusals: RefusalLog;
 
   constructor(options: RequestLimiterOptions) {
     this.#options = options;
+    this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
   }
 
   get isEnabled(): boolean {
@@ -110,17 +121,16 @@ export class RequestLimiter {
 
   admitQuery(kind: QueryKind): void {
     if (!this.isEnabled) return;
-    const methods: Partial<Record<QueryKind, { readonly method: string }>> = readMethods;
-    this.#admit("read", methods[kind]?.method ?? kind, localSource);
+    this.#admit("read", methodOfQuery(kind), localSource);
   }
 
   admitCommand(kind: Command["kind"], source = localSource): void {
     if (!this.isEnabled || exemptCommands.has(kind)) return;
-    this.#admit("write", methodsOfCommands[kind] ?? kind, source);
+    this.#admit("write", methodOfCommand(kind), source);
   }
 
   #admit(type: OperationType, method: string, source: string): void {
-    const { clock, logger, metrics, limits, isLeader } = this.#options;
+    const { clock, metrics, limits, isLeader } = this.#options;
     const { mode, readRate, writeRate } = limits();
     const rate = type === "read" ? readRate : writeRate;
     const now = clock.monotonic();
@@ -129,17 +139,10 @@ export class RequestLimiter {
     const limitType = `global/${type}`;
     const isEnforced = mode === "enforcing";
     metrics.counter("rpc.rate_limit.exceeded", { limit_type: limitType, op: method, mode }).add(1);
-    if (now < this.#nextLogAt[type]) metrics.counter("rpc.rate_limit.log_dropped").add(1);
-    else {
-      this.#nextLogAt[type] = now + logInterval;
-      logger.log("warn", `RPC exceeded allowed rate limit. To allow more, raise limits.request_limits.${type}_rate`, {
-        rpc: method,
-        source_addr: source,
-        limit_type: limitType,
-        limit_enforced: isEnforced,
-        rate,
-      });
-    }
+    const setting = `limits.request_limits.${type}_rate`;
+    const line = `RPC exceeded allowed rate limit. To allow more, raise ${setting}`;
+    const fields = { rpc: method, source_addr: source, limit_type: limitType, limit_enforced: isEnforced, rate };
+    if (!this.#refusals.log(line, fields, isEnforced ? setting : undefined)) metrics.counter("rpc.rate_limit.log_dropped").add(1);
     if (!isEnforced) return;
 
     const message = type === "write" && isLeader() ? retryLaterMessage : retryElsewhereMessage;

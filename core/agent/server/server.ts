@@ -35,6 +35,7 @@ import type { AutopilotOperations } from "./autopilot.ts";
 import { createServerGaugeEmitter } from "./gauges.ts";
 import { leaveRejectReason } from "./leave.ts";
 import { decodeRequest } from "./peer-requests.ts";
+import { updateRaftWarnings } from "./raft-warnings.ts";
 import type { RequestLimiter } from "./request-limiter.ts";
 import { ServerRpc } from "./rpc.ts";
 import { createServiceGaugeEmitter } from "./service-gauges.ts";
@@ -87,11 +88,12 @@ class Server implements Role {
     this.#emitServiceGauges = createServiceGaugeEmitter(clock, metrics, catalog);
     this.#datacenterWarnings = new WarningGroup(options.warnings);
     this.acl = acl;
-    this.store = aclStore ?? store;
+    const { callMetrics } = components;
+    this.store = callMetrics.measuredStore(aclStore ?? store);
     this.cluster = components.cluster;
     this.requestLimiter = requestLimiter;
     this.rpc = new ServerRpc(
-      { datacenter, acl, store: this.store, members, datacenters, requestLimiter },
+      { datacenter, acl, store: aclStore ?? store, members, datacenters, requestLimiter, callMetrics },
       components.endpoints.handlers,
     );
     this.server = {
@@ -180,10 +182,11 @@ class Server implements Role {
       config,
       currentConfig,
       logger: this.#logger,
+      warnings: this.#options.warnings,
       catalog,
       store,
       lag,
-      aclStore: this.store,
+      aclStore: this.rpc.store,
       acl,
       resolver,
       peers,
@@ -191,6 +194,8 @@ class Server implements Role {
       snapshots,
       handlers,
       requestLimiter: this.requestLimiter,
+      requests: this.#options.requests,
+      callMetrics: this.#components.callMetrics,
       unverifiedMethods,
       protocols: extensions(serverProtocols),
     });
@@ -294,12 +299,13 @@ class Server implements Role {
     this.#components.budget.emitMetrics();
     this.#components.disk.emitMetrics();
     this.#components.members.emitMetrics();
+    updateRaftWarnings(this.#options.warnings, this.#components);
   }
 
   updateWarnings(): void {
-    const { gossipWarnings, clusterWarnings, datacenters } = this.#components;
+    const { gossipWarnings, peerWarnings, datacenters } = this.#components;
     gossipWarnings.update();
-    if (!this.#isLeaving) clusterWarnings.update();
+    if (!this.#isLeaving) peerWarnings.update();
     this.#datacenterWarnings.set(datacenters.checkReachability());
   }
 
@@ -321,7 +327,7 @@ class Server implements Role {
       if (configured !== undefined) all.set(id, { configured, needsLog: voter && known.length > 0, claimed: [...vacated] });
     }
     const servers = members.servers();
-    this.#components.clusterWarnings.onServers(servers);
+    this.#components.peerWarnings.onServers(servers);
     for (const { id, address, reachable } of servers)
       if (reachable && all.get(id)?.claimed.push(address) === undefined) all.set(id, { claimed: [address] });
     peers.connectTo(all);

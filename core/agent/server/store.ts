@@ -361,7 +361,7 @@ export class ServerStore implements StoreApi {
     const admitted = budget.admit(command, data.length);
     const begun = clock.monotonic();
     const result = await raft.writeEncoded(admitted, admitted === command ? data : encodeCommand(admitted));
-    metrics.onRequest(command.kind, begun, clock.monotonic());
+    metrics.onRequest(command, begun, clock.monotonic());
     return result;
   }
 
@@ -406,7 +406,7 @@ export class ServerStore implements StoreApi {
 
 interface SharingOptions
   extends Pick<ServerStoreOptions, "catalog" | "clock" | "metrics">,
-    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta" | "watchMemory"> {
+    Pick<QueryCacheOptions, "random" | "cacheBudget" | "meta" | "refusals" | "watchMemory"> {
   readonly config: AgentConfig;
 }
 

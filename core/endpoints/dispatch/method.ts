@@ -1,5 +1,7 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
+
 import type { AclApi } from "../../api/acl.ts";
+import { auditCommand } from "../../api/audit.ts";
 import type { BlockingOptions, ReadOptions, StoreApi } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Fields } from "../../codec/fields.ts";
@@ -88,7 +90,8 @@ export async function writeCommandForRpc(
   call: RpcCall,
 ): Promise<CommandResult> {
   const datacenter = requestDatacenter(args);
-  const result = await store.write(command, { datacenter, token: args.text("Token"), cancel: call.cancel });
+  const options = { datacenter, token: args.text("Token"), cancel: call.cancel };
+  const result = await auditCommand(call, command, store.write(command, options));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }

@@ -1,5 +1,6 @@
 /** /v1/txn: several operations that succeed or fail together. */
 
+import { txnErrorCode } from "../../../core/api/audit.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/api/large-results.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadMeta, SharedRead } from "../../../core/api/store.ts";
@@ -89,10 +90,13 @@ async function read(
   ops: readonly TxnOp[],
   pretty: boolean,
 ): Promise<HttpReply> {
+  const { audit } = request;
+  if (audit !== undefined) audit.isWrite = false;
   const { options } = readParameters(request, agent);
   const query = { kind: "txnRead", ops } as const;
   if (!ops.some(isTreeRead)) {
     const { meta, result } = await agent.store.read<"txnRead">(query, options);
+    if (audit !== undefined) audit.errorCode = txnErrorCode(result.errors);
     return outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty));
   }
   const { cancel = request.cancel, ...where } = options;
@@ -100,7 +104,10 @@ async function read(
     key: readCacheKey(query, where, ["http", "/v1/txn", pretty]),
     query,
     options: where,
-    render: (result, meta) => renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
+    render: (result, meta) => ({
+      ...renderedOutcome(outcomeReply(result, meta, jsonBody(outcomeJson(result, meta), pretty))),
+      errorCode: txnErrorCode(result.errors),
+    }),
     *renderLong(results, meta) {
       const pieces = yield* encodeUnlessLarge(results, (all, out) => jsonArrayPieces(all, resultList, pretty, out));
       if (pieces === undefined) return { reply: outcomeReply(noResults, meta(), emptyBytes), bytes: 0, isTooLarge: true };
@@ -109,6 +116,7 @@ async function read(
     },
   };
   const first = await agent.store.readShared(shared, { minIndex: 0, wait: 0, cancel });
+  if (audit !== undefined) audit.errorCode = first.rendered.errorCode;
   if (!first.rendered.isTooLarge) return first.rendered.reply;
   const { meta, rendered } = await readAsStream(agent.store, shared, {
     earlier: first.meta,
@@ -135,6 +143,7 @@ function aroundResults(meta: ReadMeta, pretty: boolean): readonly [Bytes, Bytes]
 
 interface RenderedOutcome extends HeldResult {
   readonly reply: HttpReply;
+  readonly errorCode?: string | undefined;
 }
 
 function renderedOutcome(reply: HttpReply): RenderedOutcome {
@@ -167,7 +176,22 @@ async function readOps(context: ApiContext, request: HttpRequest): Promise<reado
   const given = await decodeOps(context, request, bytesMax);
   if (given.length > txnOpsMax)
     throw new HttpError(413, `Transaction contains too many operations (${given.length} > ${txnOpsMax})`);
-  return given.flatMap((op) => txnOp(op, limits.kvMaxValueSize, context.agent.config.datacenter));
+  return given.flatMap((op) => {
+    requireValueFits(context, request, asStruct(op["KV"]));
+    return txnOp(op, context.agent.config.datacenter);
+  });
+}
+
+function requireValueFits(context: ApiContext, request: HttpRequest, kv: DecodedFields | undefined): void {
+  const bytesMax = context.agent.config.limits.kvMaxValueSize;
+  const value = kv?.["Value"];
+  if (!(value instanceof Uint8Array) || value.length <= bytesMax) return;
+
+  logTooLarge(context, request, "limits.kv_max_value_size");
+  throw new HttpError(
+    413,
+    `Value for key ${jsonString(asString(kv?.["Key"]))} is too large (${value.length} > ${bytesMax} bytes)`,
+  );
 }
 
 async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: number): Promise<readonly DecodedFields[]> {
@@ -188,9 +212,9 @@ async function decodeOps(context: ApiContext, request: HttpRequest, bytesMax: nu
  * If an object has several operations, Consul takes the first of KV, Node, Service and Check. If it
  * has none, Consul ignores the object.
  */
-function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): TxnOp[] {
+function txnOp(op: DecodedFields, datacenter: string): TxnOp[] {
   const kv = asStruct(op["KV"]);
-  if (kv !== undefined) return [kvTxnOp(kv, valueBytesMax)];
+  if (kv !== undefined) return [kvTxnOp(kv)];
   const node = asStruct(op["Node"]);
   if (node !== undefined) return [nodeTxnOp(node, datacenter)];
   const service = asStruct(op["Service"]);
@@ -199,11 +223,9 @@ function txnOp(op: DecodedFields, valueBytesMax: number, datacenter: string): Tx
   return check === undefined ? [] : [checkTxnOp(check)];
 }
 
-function kvTxnOp(given: DecodedFields, valueBytesMax: number): TxnOp {
+function kvTxnOp(given: DecodedFields): TxnOp {
   const value = given["Value"] instanceof Uint8Array ? given["Value"] : emptyBytes;
   const key = asString(given["Key"]);
-  if (value.length > valueBytesMax)
-    throw new HttpError(413, `Value for key ${jsonString(key)} is too large (${value.length} > ${valueBytesMax} bytes)`);
   return {
     on: "kv",
     verb: asString(given["Verb"]) as TxnKvVerb,

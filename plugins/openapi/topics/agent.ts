@@ -12,6 +12,7 @@ import {
   presenceFlagSchema,
   queryParameter,
   requestBodySpec,
+  responseHeader,
   textResponse,
 } from "../operation.ts";
 import { coordinate, maybeTime } from "../records.ts";
@@ -57,6 +58,26 @@ const self = object({
   Member: member,
   Stats: map(stringMap),
   Meta: stringMap,
+});
+
+const callers = object({
+  Seconds: [integer, "The time that the counts cover. It ends now, and is 60 to 120 s once the agent has run for a minute."],
+  Requests: [integer, "The number of all requests in that time."],
+  Sources: list(
+    object({
+      Address: [string, "An IP address, `unix-socket` or `in-process`."],
+      Nodes: [list(string), "The members that advertise this address."],
+      Requests: integer,
+    }),
+  ),
+  Tokens: list(
+    object({
+      AccessorID: [string, "Empty for the tokens that are invalid or could not be checked."],
+      Description: string,
+      Requests: integer,
+    }),
+  ),
+  Operations: list(object({ Operation: [string, "An HTTP method with its route, or an RPC method."], Requests: integer })),
 });
 
 const plugin = object({
@@ -157,7 +178,14 @@ export const agentTopic: OperationGroup = {
       ],
       responses: emptyOkResponses,
     },
-    "PUT /v1/agent/reload": { summary: "Reload the configuration", acl: toWrite, responses: emptyOkResponses },
+    "PUT /v1/agent/reload": {
+      summary: "Reload the configuration",
+      acl: toWrite,
+      uses: [
+        responseHeader("X-Consul-Restart-Required", string, "The changed settings that need a restart, separated by commas."),
+      ],
+      responses: emptyOkResponses,
+    },
     "PUT /v1/agent/token/{kind}": {
       summary: "Set a token of the agent",
       acl: toWrite,
@@ -292,6 +320,11 @@ export const diagnosticsTopic: OperationGroup = {
       acl: `${toRead} It shows only the members whose nodes the token may read.`,
       uses: [queryParameter("node", string, "Selects one member."), wan],
       responses: { 200: jsonResponse(evidence, "The recent accusations, oldest first.") },
+    },
+    "GET /v1/agent/callers": {
+      summary: "List the busiest callers",
+      acl: `${toRead} The names of nodes need \`node:read\`, and the descriptions of tokens \`acl:read\`.`,
+      responses: { 200: jsonResponse(callers, "Up to 20 sources, tokens and operations, each with the busiest first.") },
     },
     "GET /v1/agent/plugins": {
       summary: "List plugins",

@@ -721,6 +721,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   logRotateBytes: 0,
   logRotateDuration: 0,
   logRotateMaxFiles: 0,
+  audit: { isEnabled: false, rpcEnabled: true, sinks: [] },
   watches: [],
   autoReloadConfig: false,
   snapshotCopy: false,

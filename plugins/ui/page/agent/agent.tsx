@@ -2,6 +2,7 @@
  * The agent behind the page, whichever datacenter is chosen.
  *
  *   charts.tsx    its metrics since the page was opened; chart.tsx draws one
+ *   callers.tsx   its busiest callers
  *   plugins.tsx   its plugins
  *   log.tsx       its log; log-stream.ts follows it
  */
@@ -18,6 +19,7 @@ import { useMembers } from "../catalog/members.ts";
 import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
 import { OwnWarnings } from "../catalog/warning-list.tsx";
 import { LoadingOrError, Time } from "../parts/parts.ts";
+import { Callers } from "./callers.tsx";
 import { Charts } from "./charts.tsx";
 import { Log } from "./log.tsx";
 import { t } from "./messages.ts";
@@ -43,6 +45,7 @@ export function Page() {
       {metrics.data ? (
         <div class="stack">
           <Charts metrics={metrics.data} />
+          <Callers />
           <div class="cols even level">
             <Certificates metrics={metrics.data} />
             <Releases />
@@ -64,6 +67,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
     query: { dc: undefined, existing: "true" },
   });
   const own = certificateExpiries(metrics);
+  const files = debug?.TLS?.InternalRPC ?? debug;
   const time = now.value;
   const all = [...own, ...activeRootExpiry(roots.data, time)];
   return (
@@ -78,7 +82,7 @@ function Certificates({ metrics }: { metrics: Metrics }) {
             </span>
           </li>
         ))}
-        {own.length === 0 && <li class="dim">{debug?.CertFile || debug?.CAFile ? t.notReported : t.noCertificate}</li>}
+        {own.length === 0 && <li class="dim">{files?.CertFile || files?.CAFile ? t.notReported : t.noCertificate}</li>}
       </ul>
     </Card>
   );

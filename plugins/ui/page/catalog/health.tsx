@@ -48,16 +48,16 @@ export function HealthWithSince({ subject }: { subject: CatalogItem }) {
   );
 }
 
-export function StateCell({ subject }: { subject: CatalogItem }) {
+export function StateCell({ subject, class: look }: { subject: CatalogItem; class: string }) {
   if (useShownHealth()(subject) !== subject.health)
     return (
-      <td class="fit under">
+      <td class={`fit under ${look}`}>
         <b class="medium">{t.outOfDate}</b>
       </td>
     );
-  if (subject.health === "ok") return <td class="fit no-phone faint">{healthLabels.ok}</td>;
+  if (subject.health === "ok") return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
   return (
-    <td class="fit under">
+    <td class={`fit under ${look}`}>
       <HealthWithSince subject={subject} />
     </td>
   );

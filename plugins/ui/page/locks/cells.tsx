@@ -12,7 +12,9 @@ export function KeyCell({ claim }: { claim: Claim }) {
     <td class="max">
       <a class="name" href={keyHref(claim.path)}>
         <Icon name={claim.kind === "waiting" ? "pause" : "locks"} />
-        <span class="cut mono">{displayName(claim.path)}</span>
+        <span class="cut mono" title={displayName(claim.path)}>
+          {displayName(claim.path)}
+        </span>
         {claim.kind !== "lock" && <span class="tag no-phone">{t[claim.kind](claim.limit)}</span>}
       </a>
     </td>
@@ -22,10 +24,12 @@ export function KeyCell({ claim }: { claim: Claim }) {
 export function TimeCells({ claim: { session }, since }: { claim: Claim; since: string | undefined }) {
   return (
     <>
-      <td class="fit dim no-phone">
+      <td class="fit dim no-phone optional-2">
         {since && <Time at={Date.parse(since)}>{t.held(durationText(now.value - Date.parse(since)))}</Time>}
       </td>
-      <td class="fit faint no-phone">{session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}</td>
+      <td class="fit faint no-phone optional-1">
+        {session.TTL ? `TTL ${session.TTL.replace(/\d(?=[a-z]+$)/, "$& ")}` : t.noTtl}
+      </td>
     </>
   );
 }

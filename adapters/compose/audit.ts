@@ -1,0 +1,44 @@
+/** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
+import type { AuditConfig } from "../../core/config/audit.ts";
+import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
+import type { Plugin } from "../plugin/plugin.ts";
+
+type AuditPlugin = Pick<Plugin<AuditConfig>, "name" | "setup">;
+
+/** Most agents have no audit log, and load neither the plugin nor the stable interface. */
+export function auditFeature(load: () => Promise<{ readonly auditPlugin: AuditPlugin }>): InternalPlugin {
+  return {
+    kind: "internal",
+    name: "audit",
+    setup: async (context) => (context.agent.config.audit.isEnabled ? setUp(context, (await load()).auditPlugin) : {}),
+  };
+}
+
+async function setUp(context: InternalContext<undefined>, auditPlugin: AuditPlugin): Promise<Lifecycle> {
+  const { agent, runtime } = context;
+  const { PluginInstance, requiredPluginError } = await import("../plugin/instance.ts");
+  const { StatusTracker } = await import("../plugin/support/status.ts");
+
+  const status = new StatusTracker({ name: auditPlugin.name, source: "built-in" }, runtime);
+  status.isRequired = true;
+  const instance = new PluginInstance({
+    plugin: auditPlugin as Plugin,
+    config: agent.config.audit,
+    token: "",
+    status,
+    clock: runtime.clock,
+    requireFeature() {},
+    onFatal() {},
+  });
+
+  const lifecycle = await instance.setup(context);
+  return {
+    ...lifecycle,
+    async start() {
+      await lifecycle.start?.();
+      // This wait is limited, so a disk that hangs does not keep the agent from starting.
+      await instance.waitUntilRunning();
+      if (status.state === "failed") throw requiredPluginError(status);
+    },
+  };
+}
