@@ -1,5 +1,6 @@
 /** Gauges of the agent's version, memory and role, sampled once a second as in Consul 1.8. */
-import { type AgentConfig, metricPrefixRules } from "../config/config.ts";
+import { metricPrefixRules } from "../api/metric-filter.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { Clock, Host, MetricListener, Metrics, MetricsSettings, Timer } from "../ports/mod.ts";
 import type { Millis } from "../types/ids.ts";
 import { proconsulVersion } from "../version.ts";

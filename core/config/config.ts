@@ -346,22 +346,6 @@ export const syslogFacilities: readonly string[] = [
   ...["", "", "", "", "LOCAL0", "LOCAL1", "LOCAL2", "LOCAL3", "LOCAL4", "LOCAL5", "LOCAL6", "LOCAL7"],
 ];
 
-/** The rules of `prefix_filter`. As in Consul, `rpc.server.call` is blocked by default. */
-export function metricPrefixRules(telemetry: TelemetryConfig): { readonly allowed: string[]; readonly blocked: string[] } {
-  const prefixes = (sign: string): string[] =>
-    telemetry.prefixFilter.filter((rule) => rule.startsWith(sign)).map((rule) => rule.slice(1));
-  const allowed = prefixes("+");
-  const blocked = prefixes("-");
-  const serverCall = serverCallMetricName(telemetry);
-  if (!allowed.includes(serverCall) && !blocked.includes(serverCall)) blocked.push(serverCall);
-  return { allowed, blocked };
-}
-
-/** The full name of the metric `rpc.server.call`. */
-export function serverCallMetricName({ metricsPrefix }: TelemetryConfig): string {
-  return metricsPrefix === "" ? "rpc.server.call" : `${metricsPrefix}.rpc.server.call`;
-}
-
 /** The limit that a setting for the connections of one client stands for. 0 stands for none. */
 export function clientConnectionLimit(setting: number): number {
   return setting > 0 ? setting : Number.POSITIVE_INFINITY;

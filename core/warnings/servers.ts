@@ -1,5 +1,5 @@
 /** The types of warnings about Raft, and about the work of the leader. */
-import { noLeader } from "./network.ts";
+import { datacenterUnreachable, noLeader } from "./network.ts";
 import { diskFull, processPaused, serverCannotWrite } from "./resources.ts";
 import type { WarningType } from "./warnings.ts";
 
@@ -58,4 +58,5 @@ export const replicationFailing: WarningType = {
   remedy: "Check that the primary datacenter is reachable, and that the replication token is set and has the permissions.",
   // An election in the primary datacenter, and then the longest pause between two attempts.
   delay: 30_000,
+  causedBy: [datacenterUnreachable],
 };

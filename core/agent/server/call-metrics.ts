@@ -5,11 +5,13 @@
  * In Consul, a server's own HTTP API and DNS make such calls, too. Here they use the store, so
  * their reads and writes are counted under the methods that a client agent would call.
  */
+
+import { metricPrefixRules, serverCallMetricName } from "../../api/metric-filter.ts";
 import type { BlockingOptions, ReadOptions, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command } from "../../catalog/model/commands.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { type AgentConfig, metricPrefixRules, serverCallMetricName, type TelemetryConfig } from "../../config/config.ts";
+import type { AgentConfig, TelemetryConfig } from "../../config/config.ts";
 import type { Clock, Metrics, Sample } from "../../ports/mod.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
 import { methodOfCommand, methodOfQuery } from "./request-limiter.ts";

@@ -5,7 +5,8 @@
  */
 
 import type { AgentApi } from "../../../core/api/agent.ts";
-import { type AgentConfig, type ListenAddress, metricPrefixRules, syslogFacilities } from "../../../core/config/config.ts";
+import { metricPrefixRules } from "../../../core/api/metric-filter.ts";
+import { type AgentConfig, type ListenAddress, syslogFacilities } from "../../../core/config/config.ts";
 import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import type { ProtocolTls } from "../../../core/config/tls.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
