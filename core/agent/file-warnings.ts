@@ -9,7 +9,9 @@ import type { WarningSink } from "../warnings/warnings.ts";
  */
 export function withWriteWarnings(storage: Storage, warnings: WarningSink): Storage {
   const { raft, snapshots, files, measureSpace } = storage;
-  /** Only this file can clear the warning, because one directory may be writable and another not. */
+  /**
+   * Only this file can clear the warning, because one directory may be writable and another not.
+   */
   let lastFailed: string | undefined;
 
   function observe(name: string, write: Promise<void>): Promise<void> {

@@ -74,8 +74,8 @@ ports {
 const aclSettings: Settings = { enabled: true, default_policy: "deny", enable_token_persistence: true };
 
 /**
- * Only servers get these tokens. They hold all secrets in their data directory anyway. Clients share
- * one folder, so a recovery token there would let each of them control the others.
+ * Only servers get these tokens. They hold all secrets in their data directory anyway. Clients
+ * share one folder, so a recovery token there would let each of them control the others.
  */
 function serverAcl({ management, recovery }: { readonly management: string; readonly recovery: string }): string {
   const tokens = blockOf("tokens", hclOf({ initial_management: management, agent_recovery: recovery }));

@@ -31,7 +31,9 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
   }
 }
 
-/** Whether the agent knows why it cannot reach the servers. Its view of the cluster is then wrong. */
+/**
+ * Whether the agent knows why it cannot reach the servers. Its view of the cluster is then wrong.
+ */
 export function isCutOff(warnings: readonly WarningResponse[]): boolean {
   return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, serversUnreachable));
 }

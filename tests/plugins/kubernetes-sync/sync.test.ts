@@ -79,7 +79,7 @@ describe("the loop of the Kubernetes sync", () => {
     it(`a Service that cannot be synced raises kubernetes-service-not-synced until ${end}`, async () => {
       const { lead, deploy, pass, warnings } = setUp();
       await lead();
-      deploy("shop/web", ["10.0.0.1"], { "consul.hashicorp.com/service-name": "consul" });
+      deploy("shop/web", ["10.0.0.1"], { name: "consul" });
       await pass(5000);
       assert.deepEqual(warnings.names, ["kubernetes-service-not-synced"]);
       assert.match(warnings.causes, /^Cannot sync shop\/web: /);
