@@ -1,5 +1,5 @@
 /** The types of warnings about Raft, and about the work of the leader. */
-import { noLeader } from "./network.ts";
+import { leaderUnreachable, noLeader } from "./network.ts";
 import { diskFull, processPaused, serverCannotWrite } from "./resources.ts";
 import type { WarningType } from "./warnings.ts";
 
@@ -20,7 +20,7 @@ export const serverBehind: WarningType = {
   remedy: "Check its disk, and its network link to the leader. A new server may only need more time for a large snapshot.",
   // It is raised while a leader is known, and a congested link loses the leader now and then.
   expiresAfter: 15_000,
-  causedBy: [noLeader, serverCannotWrite, processPaused],
+  causedBy: [noLeader, leaderUnreachable, serverCannotWrite, processPaused],
 };
 
 export const leadershipFailing: WarningType = {
@@ -36,8 +36,8 @@ export const memberNotReconciled: WarningType = {
   severity: "warning",
   summary: "The leader cannot bring a node of the catalog in line with gossip, so its address or health may be wrong.",
   remedy: "Resolve the conflict that the cause names. Each agent needs a node name and a node ID of its own.",
-  // Gossip and the connections between servers disagree for a while when an agent is replaced.
-  delay: 30_000,
+  // Gossip and the connections between servers disagree for a minute when a server has moved.
+  delay: 90_000,
   // Each member is compared at least once a minute, until gossip forgets it.
   expiresAfter: 150_000,
 };

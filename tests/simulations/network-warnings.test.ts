@@ -266,7 +266,7 @@ describe("the server port", () => {
     await assert.rejects(get(again.agent, "k"), error);
     await assert.rejects(put(again.agent, "k", "v"), error);
     cluster.dropsTcp = () => false;
-    await cluster.expectCleared(again, 15 * second);
+    await cluster.expectCleared(again, 35 * second);
   });
 
   simulated("a server whose port is closed lists server-port-unreachable, and the others name it", async (cluster) => {
@@ -277,7 +277,7 @@ describe("the server port", () => {
     const { severity, subject } = await cluster.expect(leader, "peer-unreachable", 0);
     assert.deepEqual([severity, subject], ["warning", follower.agent.config.nodeName]);
     cluster.dropsTcp = () => false;
-    for (const machine of [again, leader]) await cluster.expectCleared(machine, 15 * second);
+    for (const machine of [again, leader]) await cluster.expectCleared(machine, 35 * second);
   });
 
   simulated("a server that cannot connect to a running majority does not claim that there is no leader", async (cluster) => {
