@@ -1,9 +1,9 @@
 /**
  * A map that evicts its least recently used entries. A hit allocates nothing.
  *
- * With `newEntriesMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low Overhead High
- * Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys which are read
- * only once take little memory. Without it, every entry begins in Am.
+ * With `newEntriesMax`, it admits entries by the rule of 2Q (Johnson and Shasha, "2Q: A Low
+ * Overhead High Performance Buffer Management Replacement Algorithm", VLDB 1994), so that keys
+ * which are read only once take little memory. Without it, every entry begins in Am.
  *
  *   new key ──► A1in, a short FIFO ──evicted──► A1out, hashes only ──set again──► Am, an LRU list
  *
@@ -28,7 +28,7 @@ export interface LruCacheOptions<Value> {
   readonly bytesMax?: number;
   /** The approximate memory of an entry, besides its key and the bytes given to `set`. */
   readonly entryBytes?: number;
-  /** The number of entries that are kept after a single use. The paper calls this size of A1in Kin. */
+  /** The number of entries that are kept after a single use: the size of A1in, or Kin. */
   readonly newEntriesMax?: number;
   /**
    * While A1in overflows, entries of Am expire after this time without use. So there is no timer.
