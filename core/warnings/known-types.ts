@@ -3,11 +3,8 @@
  * cannot choose the advice that an operator reads.
  */
 import * as configuration from "./configuration.ts";
-import * as configuration from "./configuration.ts";
 import * as network from "./network.ts";
 import * as plugins from "./plugins.ts";
-import * as resources from "./resources.ts";
-import * as servers from "./servers.ts";
 import * as resources from "./resources.ts";
 import * as servers from "./servers.ts";
 import type { WarningType } from "./warnings.ts";
