@@ -66,7 +66,7 @@ module.exports = {
         path: "^adapters/(?!compose/|plugin/|edge/|storage/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
       },
       {
-        path: "^(core/(?!ports/|types/|limits/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))",
+        path: "^(core/(?!ports/|types/|warnings/|limits/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))",
       },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),

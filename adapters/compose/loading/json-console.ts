@@ -1,9 +1,11 @@
 /** With `log_json`, turns what plugins and the runtime print by themselves into JSON lines. */
 import { format } from "node:util";
-import type { AgentOutput } from "../agent-output.ts";
+import type { LogLevel } from "../../../core/ports/telemetry.ts";
+
+type JsonOutput = Readonly<Record<"stdout" | "stderr", (level: LogLevel, text: string) => void>>;
 
 /** Node prints its warnings with `console.error`, too. */
-export function redirectConsole(output: AgentOutput): void {
+export function redirectConsole(output: JsonOutput): void {
   console.debug = (...values) => output.stdout("debug", format(...values));
   console.log = (...values) => output.stdout("info", format(...values));
   console.info = console.log;
@@ -12,7 +14,7 @@ export function redirectConsole(output: AgentOutput): void {
 }
 
 /** Ends the process at an uncaught error, as the runtime would, but with the stack in one line. */
-export function exitAtUncaughtError(output: AgentOutput): void {
+export function exitAtUncaughtError(output: JsonOutput): void {
   const exit = (error: unknown): void => {
     output.stderr("error", format(error));
     process.exit(1);
