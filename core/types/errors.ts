@@ -73,6 +73,9 @@ export function noLeader(): AgentError {
   return new AgentError("no-leader", { message: "No cluster leader" });
 }
 
+/** Too many requests wait for a leader. Clients must take it for any other failure to find one. */
+export const tooManyHeldError: AgentError = noLeader();
+
 export function shuttingDown(): AgentError {
   return new AgentError("closed", { message: "The agent is shutting down" });
 }

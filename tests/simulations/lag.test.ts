@@ -1,13 +1,13 @@
 /** Whole agents, while a server is behind the leader or an agent is cut off. */
 import type { Agent } from "../../core/agent/agent.ts";
-import { heldMax, tooManyHeldError } from "../../core/agent/server/forward.ts";
+import { heldMax } from "../../core/agent/server/forward.ts";
 import { LagMonitor } from "../../core/agent/server/lag.ts";
 import { readAsStream } from "../../core/api/large-results.ts";
 import { leaderCall } from "../../core/endpoints/status.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { readWhole } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf, tooManyHeldError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { World } from "../simulator/world.ts";
 import { assert, describe, it } from "../support/harness.ts";

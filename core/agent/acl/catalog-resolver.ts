@@ -8,7 +8,7 @@ import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.
 import { type Subscription, topics } from "../../catalog/tables/watch.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { AgentError, hasErrorCode, messageOf, tooManyHeldError } from "../../types/errors.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import { type Resolver, reauthorizeAttemptsMax, unstablePermissionsError } from "./resolver.ts";
@@ -80,11 +80,16 @@ export class CatalogResolver implements Resolver {
     } catch (cause) {
       if (cancel?.aborted === true) throw cause;
       if (isCache) return this.#require(secret);
-      if (downPolicy === "allow") return this.#callers.withoutRules("allow");
+      if (downPolicy === "allow" && this.#isOutage(cause)) return this.#callers.withoutRules("allow");
       const message = `${uncheckedTokenPrefix} (${messageOf(cause)}). Only acl.tokens.agent_recovery works without a leader`;
       throw new AgentError("permission-denied", { message, cause });
     }
     return this.#require(secret);
+  }
+
+  /** Catching up and shutting down are no outage. Nor is a full queue, which callers can cause. */
+  #isOutage(cause: unknown): boolean {
+    return hasErrorCode(cause, "no-leader") && cause !== tooManyHeldError && !this.#options.store.hasLeader();
   }
 
   #holds(caller: Caller): boolean {

@@ -25,14 +25,12 @@ import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-lim
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown } from "../../types/errors.ts";
+import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown, tooManyHeldError } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 export const heldMax = 10_000;
-/** The error of those requests. Clients must take it for any other failure to find a leader. */
-export const tooManyHeldError = noLeader();
 /** Writes that wait for the leader's rate limit leave room for requests during an election. */
 const heldForRateLimitMax = heldMax / 2;
 /** The delay between attempts to reach a leader that is known. */

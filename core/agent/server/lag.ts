@@ -12,9 +12,8 @@ import { behindAfter } from "../../api/store.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { type AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
+import { type AgentError, hasErrorCode, noLeader, tooManyHeldError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { tooManyHeldError } from "./forward.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 
 const probeInterval: Millis = 1000;

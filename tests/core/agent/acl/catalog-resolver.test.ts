@@ -1,6 +1,7 @@
 import { type CatalogFreshness, CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
+import { behindLeaderError } from "../../../../core/agent/server/read-barrier.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
-import { messageOf, noLeader } from "../../../../core/types/errors.ts";
+import { AgentError, messageOf, noLeader, tooManyHeldError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";
 
@@ -29,6 +30,17 @@ describe("CatalogResolver", () => {
         .resolve(secret)
         .then(({ authorizer }) => (["acl", "agent"] as const).filter((kind) => authorizer.allows(kind, "read")));
       assert.match(await readable.then(String, messageOf), outcome);
+    });
+  }
+
+  for (const [when, error, hasLeader] of [
+    ["catches up with a leader", behindLeaderError(), true],
+    ["has too many requests that wait for a leader", tooManyHeldError, false],
+    ["shuts down", new AgentError("closed", { message: "the server is shutting down" }), false],
+  ] as const) {
+    it(`down_policy allow grants nothing while a server that has just started ${when}`, async () => {
+      const store = { isFresh: () => false, fresh: () => Promise.reject(error), hasLeader: () => hasLeader };
+      await assert.rejects(resolverOf(new Fixture(), "allow", store).resolve("guess"), /cannot check the token/);
     });
   }
 
