@@ -1,6 +1,6 @@
 /** Names the targets of commands for the audit log. Values and secrets are never copied. */
 
-import type { Command, CommandResult, KvOp, TxnOp } from "../catalog/model/commands.ts";
+import { type Command, type CommandResult, isReadOnly, type KvOp, type TxnOp } from "../catalog/model/commands.ts";
 import type { IntentionEnds } from "../connect/intentions.ts";
 import { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
 import { unreachable } from "../types/errors.ts";
@@ -14,6 +14,7 @@ export function auditCommand(
 ): Promise<CommandResult> {
   const { audit, datacenter } = options;
   if (audit === undefined) return written;
+  if (command.kind === "txn" && isReadOnly(command.ops)) audit.isWrite = false;
   if (datacenter) audit.datacenter = datacenter;
   return addResult(audit, command, written);
 }

@@ -54,6 +54,7 @@ const writeNotRedirected =
   "Look for an empty variable, or a slash at the end of the agent's address. " +
   "If the name is correct, escape its slashes as %2F and its dots as %2E.";
 
+const rootReply = textReply(200, "Consul Agent");
 const noQuery = parseQueryString("") as QueryValues;
 
 export class HttpApp {
@@ -95,7 +96,9 @@ export class HttpApp {
     const { method } = request;
     const target = this.#routeOf(request);
     const secret = parseQueryString(target?.rawQuery ?? "")?.get("token") || headerToken(request);
-    const audit = this.#observer.onRequest(method, target?.route, secret);
+    // The root path answers every method with 200, and anybody could fill the audit log with that.
+    const isRootPage = reply === rootReply;
+    const audit = isRootPage ? undefined : this.#observer.onRequest(method, target?.route, secret);
     const now = this.#context.clock.monotonic();
     this.#observer.onFinished(request, this.#observer.operationOf(target?.route, method), secret, reply.status, now, now, audit);
     return reply;
@@ -243,7 +246,7 @@ export class HttpApp {
 
   #root(method: string, request: Pick<HttpRequest, "header">): HttpReply {
     const { ui, uiDir, uiContentPath } = this.#context.agent.config;
-    return ui || uiDir !== "" ? redirect(method, pageLocation(request, "/", uiContentPath)) : textReply(200, "Consul Agent");
+    return ui || uiDir !== "" ? redirect(method, pageLocation(request, "/", uiContentPath)) : rootReply;
   }
 
   /** Runs a route as Consul runs an endpoint. */

@@ -7,11 +7,14 @@ import type { AuditEvent, Plugin } from "../../adapters/plugin/mod.ts";
 import { internalsOf } from "../../adapters/plugin/unstable.ts";
 import { auditedMethods } from "../../core/agent/requests/rpc.ts";
 import { readMethods } from "../../core/endpoints/methods.ts";
+import { callOnce } from "../../core/rpc/client.ts";
+import { firstByte } from "../../core/rpc/first-byte.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { connectTo, GrpcClient, request } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { VirtualClock } from "../support/virtual-clock.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: parsed JSON
@@ -342,6 +345,27 @@ describe("the life cycle of the audit log", () => {
 });
 
 describe("addAuditSink", () => {
+  it("a request that succeeds without a permission because it writes nothing is not audited", async () => {
+    const events: AuditEvent[] = [];
+    const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };
+    const agent = await createAgent({ plugins: [collector], config: { ...aclConfig, ui: false } });
+    const [host = "", port] = (await send(agent, "GET /v1/status/leader")).split(":");
+
+    assert.equal(await send(agent, "PUT /", "", ""), "Consul Agent");
+    for (const Ops of [[], [{ KV: { Verb: "get-tree", DirEnt: { Key: "a" } } }]]) {
+      const stream = await connectTo({ host, port: Number(port) });
+      stream.write(Uint8Array.of(firstByte.consul));
+      await callOnce(stream, { clock: new VirtualClock(), timeout: 1000 }, "Txn.Apply", { Ops });
+    }
+    await send(agent, "PUT /v1/kv/a");
+    await agent.stop();
+
+    assert.deepEqual(
+      events.map(({ operation, path }) => `${operation} ${path}`),
+      ["PUT /v1/kv/a"],
+    );
+  });
+
   it("an audit sink gets its own copy of each event, sees the denials of middleware, and may throw", async () => {
     const events: AuditEvent[] = [];
     const hostile: Plugin = {
