@@ -35,7 +35,7 @@ export class FileSink {
     const droppedBefore = this.#dropped;
     this.#dropped = 0;
     try {
-      const isLimited = wasRefused(event);
+      const isLimited = wasRefused(event) || isAnonymousSessionDestroy(event);
       if (isLimited && this.#refill() <= 0) throw new Error("too many requests are denied or invalid");
 
       const line = formatLine(event, this.#node, droppedBefore);
@@ -61,4 +61,9 @@ function wasRefused({ outcome, token, status = 0 }: AuditEvent): boolean {
   if (outcome !== "failure") return outcome === "denied";
   const isAnonymous = token === undefined || token.accessorId === anonymousAccessorId;
   return isAnonymous || (status >= 400 && status < 500);
+}
+
+/** Destroying a session that does not exist succeeds without any permission, as in Consul. */
+function isAnonymousSessionDestroy({ token, targets: [target] }: AuditEvent): boolean {
+  return token?.accessorId === anonymousAccessorId && target?.kind === "session" && target.action === "delete";
 }

@@ -148,4 +148,16 @@ describe("the lines of an audit sink", () => {
     world.now += 1000;
     assert.equal(await isRecorded(denied), true);
   });
+
+  it("a flood of anonymous requests to destroy sessions is rate limited in the audit log, although they succeed", async () => {
+    const { isRecorded } = setUpSink();
+    const anonymous = { accessorId: "00000000-0000-0000-0000-000000000002", description: "", createTime: 1 };
+    const targets = [{ kind: "session", name: "unknown", action: "delete" }];
+    assert.equal(await isRecorded({ token: anonymous, targets, userAgent: "x".repeat(refusalBurstCharacters) }), true);
+
+    assert.equal(await isRecorded({ token: anonymous, targets }), false);
+    assert.equal(await isRecorded({ token: { ...anonymous, accessorId: "a" }, targets }), true);
+    assert.equal(await isRecorded({ token: undefined, targets }), true);
+    assert.equal(await isRecorded({ token: anonymous, targets: [{ kind: "key", name: "a", action: "delete" }] }), true);
+  });
 });
