@@ -1,7 +1,6 @@
 /** The reports in which agents tell the servers their warnings. */
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
 import {
   decodeReport,
@@ -114,12 +113,10 @@ describe("reports of warnings", () => {
     assert.deepEqual([table.warningsOf(member("c0")), table.warningsOf(member(`c${reportsMax}`))], [[], [reported]]);
   });
 
-  it("knownWarningType finds every type that core/warnings defines", async () => {
+  it("knownWarningType finds every type that core/warnings defines", () => {
     const folder = join(root, "core/warnings");
-    for (const file of readdirSync(folder)) {
-      const exported: { code?: string }[] = Object.values(await import(pathToFileURL(join(folder, file)).href));
-      for (const { code } of exported)
-        if (code !== undefined) assert.ok(knownWarningType(code), `Add ${file} to core/warnings/known-types.ts`);
-    }
+    const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
+    const codes = sources.join("\n").match(/(?<=^ {2}code: ")[^"]+/gm)!;
+    for (const code of codes) assert.ok(knownWarningType(code), `Add the file of ${code} to core/warnings/known-types.ts`);
   });
 });
