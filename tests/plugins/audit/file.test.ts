@@ -5,7 +5,7 @@ import type { AuditEvent } from "../../../adapters/plugin/mod.ts";
 import { AuditFile, type FileSettings, queueBytesMax } from "../../../plugins/audit/file.ts";
 import { FileSink, refusalBurstCharacters } from "../../../plugins/audit/sink.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
-import { temporaryFolder } from "../../support/program.ts";
+import { temporaryFolder } from "../../support/system.ts";
 
 function setUp(settings: Partial<FileSettings> = {}) {
   const folder = join(temporaryFolder(), "logs");
