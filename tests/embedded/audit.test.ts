@@ -285,7 +285,7 @@ describe("the audit log in a cluster", () => {
       Operator.AutopilotState Operator.RaftGetConfiguration Operator.ServerHealth PreparedQuery.Execute
       PreparedQuery.ExecuteRemote Repair.Redeem Session.Renew SnapshotSchedule.LastSuccess
       SnapshotSchedule.LeaderStatus SnapshotSchedule.Refresh SnapshotSchedule.Status Status.Leader Status.Peers
-      Status.Ping Status.RaftStats`;
+      Status.Ping Status.RaftStats Warnings.List Warnings.Own`;
     assert.deepEqual(others.sort().join(" "), exempt.split(/\s+/).sort().join(" "));
     assert.deepEqual(
       [...auditedMethods].filter((method) => !methods.includes(method)),
