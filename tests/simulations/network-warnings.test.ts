@@ -1,6 +1,9 @@
 /** The warnings and errors of whole agents whose network or settings are wrong. Time is virtual. */
 import type { Agent } from "../../core/agent/agent.ts";
-import { type Address, formatAddress, type Runtime } from "../../core/ports/mod.ts";
+import { type Address, type ByteStream, formatAddress, type Runtime } from "../../core/ports/mod.ts";
+import { consulProtocolVersions } from "../../core/serf/config.ts";
+import { encodeTags } from "../../core/serf/wire.ts";
+import { encodeMessage } from "../../core/swim/wire.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { Warning } from "../../core/warnings/warnings.ts";
@@ -19,6 +22,7 @@ type Rule = (from: string, to: Address) => boolean;
 class Cluster extends Datacenter {
   dropsTcp: Rule = () => false;
   dropsUdp: Rule = () => false;
+  readonly #connections: { readonly from: string; readonly to: Address; readonly stream: ByteStream }[] = [];
 
   override async start(host: SimHost, name: string, settings: object = {}): Promise<Machine> {
     const retry_join = this.world.hosts.slice(0, 3).map(({ address }) => address);
@@ -34,6 +38,26 @@ class Cluster extends Datacenter {
     if (host.up) host.crash("process");
     host.restart();
     return this.start(host, agent.config.nodeName, { server: agent.config.server, ...settings });
+  }
+
+  /** Ends the connections that `dropsTcp` would no longer allow. */
+  resetDroppedConnections(): void {
+    const error = new AgentError("connection-closed", { message: "connection reset by peer" });
+    for (const { from, to, stream } of this.#connections) if (this.dropsTcp(from, to)) stream.abort(error);
+  }
+
+  /** Tells an agent of members that have left, so that it uses the intervals of a large cluster. */
+  async addFormerMembers({ host, agent }: Machine, count: number): Promise<void> {
+    const socket = await this.host().runtime.datagrams.bind({ host: "0.0.0.0", port: 0 }, () => {});
+    const to = { host: host.address, port: 8301 };
+    const common = { incarnation: 1, port: 8301, meta: encodeTags({}), version: consulProtocolVersions };
+    for (let number = 0; number < count; number++) {
+      const node = `former-${number}`;
+      socket.send(to, encodeMessage({ kind: "alive", node, address: Uint8Array.of(10, 9, number >> 8, number), ...common }));
+      await sleep(this.world, 10);
+      socket.send(to, encodeMessage({ kind: "dead", node, incarnation: 1, from: node }));
+    }
+    assert.ok(agent.cluster.members("lan").length > count);
   }
 
   /** Waits until the agent's only warning has this code. No other may appear before it. */
@@ -78,7 +102,11 @@ class Cluster extends Datacenter {
       streams: {
         ...streams,
         connect: async (to, options) => {
-          if (!this.dropsTcp(address, to)) return streams.connect(to, options);
+          if (!this.dropsTcp(address, to)) {
+            const stream = await streams.connect(to, options);
+            this.#connections.push({ from: address, to, stream });
+            return stream;
+          }
           await new Promise<void>((resolve) => clock.after(options.timeout, resolve));
           throw new AgentError("timeout", { message: `dial tcp ${formatAddress(to)}: i/o timeout` });
         },
@@ -328,6 +356,26 @@ describe("leadership", () => {
     await cluster.expect(leader, "server-down", 6 * minute);
     await cluster.restart(follower);
     await cluster.expectCleared(leader, 15 * second);
+  });
+});
+
+describe("a large cluster, whose idle client agents seldom call a server", () => {
+  simulated("a client agent lists no warning after a single answer of a server that knew no leader", async (cluster) => {
+    const { world } = cluster;
+    const [, follower] = await cluster.found();
+    const isBlockedForClient: Rule = (from, to) => from === "10.0.0.4" && to.port === 8300 && to.host !== follower.host.address;
+    cluster.dropsTcp = isBlockedForClient;
+    const client = await cluster.client("c1", { disable_coordinates: true });
+    await cluster.addFormerMembers(client, 800);
+    await sleep(world, 2 * minute);
+
+    const isBetweenServers: Rule = (from, to) => from !== "10.0.0.4" && [from, to.host].includes(follower.host.address);
+    cluster.dropsTcp = (from, to) => isBlockedForClient(from, to) || (to.port === 8300 && isBetweenServers(from, to));
+    cluster.resetDroppedConnections();
+    while (client.agent.cluster.leader() !== "") await sleep(world, 100);
+    cluster.dropsTcp = isBlockedForClient;
+    await sleep(world, 2 * minute);
+    assert.deepEqual(cluster.loggedCodes(client.agent), []);
   });
 });
 

@@ -15,6 +15,7 @@ import { datacentersCall } from "../../endpoints/catalog.ts";
 import { datacenterCoordinatesCall } from "../../endpoints/coordinate.ts";
 import { raftServersCall, removeServerCall, transferLeaderCall } from "../../endpoints/operator.ts";
 import { leaderCall, peersCall } from "../../endpoints/status.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
@@ -47,10 +48,15 @@ export interface ClientClusterEvents {
 
 /** How long an agent that comes back waits for the members that it knew. */
 const comeBackMax: Millis = 1000;
-/** The shortest time between two questions about the leader, its peers and the datacenters. */
+/** The usual time between two questions about the leader, its peers and the datacenters. */
 const refreshInterval: Millis = 10_000;
 /** All clients together ask this often. In a large cluster, each one asks less often. */
 const refreshesPerSecondMax = 16;
+/**
+ * After an answer without a leader, the delay begins here and doubles. No event tells of a server
+ * that has found its leader again, so one such answer would count for minutes in a large cluster.
+ */
+const leaderlessDelayMin: Millis = 5000;
 
 export class ClientCluster {
   readonly api: InternalClusterApi;
@@ -60,7 +66,8 @@ export class ClientCluster {
   #hasOnlyProconsulServers = false;
   #mayHaveAcls = true;
   #leader = "";
-  #isLeaderless = false;
+  /** Counts the answers in a row that name no leader. */
+  #leaderlessAnswers = 0;
   #peers: readonly string[] = [];
   #datacenters: readonly string[];
   #timer: Timer | undefined;
@@ -127,7 +134,7 @@ export class ClientCluster {
 
   /** True if the last server that was asked has answered that it knows no leader. */
   get isLeaderless(): boolean {
-    return this.#isLeaderless;
+    return this.#leaderlessAnswers > 0;
   }
 
   /** False while a server of Consul is alive. It would log each call of a method that it lacks. */
@@ -178,7 +185,11 @@ export class ClientCluster {
     if (this.#stopped) return;
     const { clock, members } = this.#options;
     const paced = (members.members("lan").length / refreshesPerSecondMax) * 1000;
-    this.#timer = clock.after(Math.max(refreshInterval, paced), () => void this.#refresh());
+    const interval = Math.max(refreshInterval, paced);
+    const delay = this.isLeaderless
+      ? backoffDelay({ min: leaderlessDelayMin, max: interval }, this.#leaderlessAnswers - 1)
+      : interval;
+    this.#timer = clock.after(delay, () => void this.#refresh());
   }
 
   async #refresh(): Promise<void> {
@@ -186,14 +197,14 @@ export class ClientCluster {
     if (this.#options.servers.size > 0) {
       try {
         this.#setLeader(await store.call(leaderCall));
-        this.#isLeaderless = this.#leader === "";
+        this.#leaderlessAnswers = this.#leader === "" ? this.#leaderlessAnswers + 1 : 0;
         // That server may be cut off from the others.
-        if (this.#isLeaderless) this.#options.servers.checkServers();
+        if (this.isLeaderless) this.#options.servers.checkServers();
         this.#peers = await store.call(peersCall);
         this.#datacenters = await store.call(datacentersCall);
       } catch (error) {
         this.#setLeader("");
-        this.#isLeaderless = false;
+        this.#leaderlessAnswers = 0;
         if (!this.#stopped)
           this.#options.logger.log("debug", "failed to get the cluster status from the servers", { error: messageOf(error) });
       }
