@@ -377,6 +377,21 @@ describe("a large cluster, whose idle client agents seldom call a server", () =>
     await sleep(world, 2 * minute);
     assert.deepEqual(cluster.loggedCodes(client.agent), []);
   });
+
+  simulated("a client agent lists no warning after a short loss of its connections", async (cluster) => {
+    await cluster.found();
+    const client = await cluster.client("c1", { disable_coordinates: true });
+    await cluster.addFormerMembers(client, 1600);
+    await sleep(cluster.world, minute);
+
+    cluster.dropsTcp = (from, { port }) => from === client.host.address && port === 8300;
+    cluster.resetDroppedConnections();
+    await assert.rejects(put(client.agent, "k", "v"));
+    await sleep(cluster.world, 2 * second);
+    cluster.dropsTcp = () => false;
+    await sleep(cluster.world, 2 * minute);
+    assert.deepEqual(cluster.loggedCodes(client.agent), []);
+  });
 });
 
 describe("other datacenters", () => {

@@ -1,6 +1,6 @@
 /**
- * A client agent's problems with its servers. This sends nothing: even an idle agent asks a server
- * for the leader now and then (cluster.ts), and the outcomes of all calls count.
+ * A client agent's problems with its servers. This sends nothing while they respond: even an idle
+ * agent asks a server for the leader now and then (cluster.ts), and the outcomes of all calls count.
  */
 import { tlsWarningFor } from "../../tls/failures.ts";
 import type { AgentTls } from "../../tls/tls.ts";
@@ -14,7 +14,7 @@ export interface ServerWarningsOptions {
   readonly warnings: WarningSink;
   readonly datacenter: string;
   readonly tls: Pick<AgentTls, "isUsedOutgoing">;
-  readonly servers: Pick<ClientRpcStack, "connectionFailures" | "size">;
+  readonly servers: Pick<ClientRpcStack, "checkServers" | "connectionFailures" | "size">;
   readonly cluster: Pick<ClientCluster, "isLeaderless">;
   /** Called when a server responds after none could be reached. */
   readonly onReconnected: () => void;
@@ -35,6 +35,8 @@ export class ServerWarnings {
     const { servers, onReconnected } = this.#options;
     const failures = servers.connectionFailures();
     this.#group.set(this.#problems(failures));
+    // The next call of an idle agent in a large cluster may be minutes away.
+    if (failures.length > 0) servers.checkServers();
 
     if (this.#wasUnreachable && failures.length === 0 && servers.size > 0) onReconnected();
     this.#wasUnreachable = failures.length > 0;
