@@ -11,7 +11,7 @@ import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, messageOf } from "../types/errors.ts";
+import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, isolationPrefix, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";
@@ -385,6 +385,7 @@ async function release(stream: YamuxStream): Promise<void> {
 
 const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["No cluster leader", "no-leader"],
+  [isolationPrefix, "no-leader"],
   ["No path to datacenter", "no-datacenter"],
   ["Permission denied", "permission-denied"],
   ["ACL bootstrap no longer allowed", "permission-denied"],

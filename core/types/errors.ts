@@ -116,6 +116,8 @@ export const closedLocallyError = new AgentError("closed", { message: "use of cl
 export const noKnownServersMessage = "No known Consul servers";
 /** Begins Consul's text when a call could not be sent to a server. */
 export const dialPrefix = "rpc error getting client: ";
+/** Begins the error of a server that cannot connect to the leader, or to a majority. */
+export const isolationPrefix = `${dialPrefix}no connection to the server `;
 
 const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "timeout"];
 

@@ -297,6 +297,20 @@ describe("the server port", () => {
     await cluster.expectCleared(again, 35 * second);
   });
 
+  simulated("the error of a server that is cut off from the leader keeps its code at a client agent", async (cluster) => {
+    const [leader, follower] = await cluster.found();
+    cluster.dropsTcp = (from, { host, port }) => {
+      if (port !== 8300) return false;
+      return from === "10.0.0.4"
+        ? host !== follower.host.address
+        : from === follower.host.address && host === leader.host.address;
+    };
+    await cluster.expectFinally(await cluster.restart(follower), "leader-unreachable", 40 * second);
+    const { agent } = await cluster.client();
+    await sleep(cluster.world, minute);
+    await assert.rejects(put(agent, "k", "v"), { code: "no-leader", message: /no connection to the server s\d/ });
+  });
+
   simulated("a server whose port is closed lists server-port-unreachable, and the others name it", async (cluster) => {
     const [leader, follower] = await cluster.found();
     cluster.dropsTcp = (_, to) => to.host === follower.host.address && to.port === 8300;
