@@ -215,6 +215,14 @@ export const joinFailing: WarningType = {
   causedBy: [discoveryFailing],
 };
 
+/** Unlike `join-failing`, this causes no other problem, and so must not hide any. */
+export const joinAddressesFailing: WarningType = {
+  code: "join-addresses-failing",
+  severity: "warning",
+  summary: "The agent is in the cluster, but its join addresses fail, so it may not find the servers again.",
+  remedy: "Correct retry_join, or the settings and credentials of its provider.",
+};
+
 export const gossipUnreachable: WarningType = {
   code: "gossip-unreachable",
   severity: "critical",

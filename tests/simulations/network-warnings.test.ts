@@ -204,6 +204,20 @@ describe("an agent that cannot join", () => {
     await cluster.expectCleared(client, 2 * second);
   });
 
+  simulated("failing join addresses do not hide a lost quorum at an agent that has rejoined from its data", async (cluster) => {
+    const [, ...followers] = await cluster.found();
+    const earlier = await cluster.client();
+    await sleep(cluster.world, minute);
+    const client = await cluster.restart(earlier, { retry_join: ["10.0.0.1:9"] });
+    await sleep(cluster.world, minute);
+    await put(client.agent, "k", "v");
+    const before = codesOf(client.agent);
+
+    for (const { host } of followers) host.crash("power");
+    await sleep(cluster.world, 2 * minute);
+    assert.deepEqual([before, codesOf(client.agent)], [["join-addresses-failing"], ["no-leader", "join-addresses-failing"]]);
+  });
+
   simulated("a server whose join list includes itself lists the error of the other addresses", async (cluster) => {
     const hosts = [cluster.host(), cluster.host()] as const;
     await cluster.start(hosts[0], "s1", { bootstrap: true });

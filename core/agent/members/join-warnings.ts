@@ -4,6 +4,7 @@ import type { Problem } from "../../warnings/group.ts";
 import {
   discoveryFailing,
   gossipKeyMismatch,
+  joinAddressesFailing,
   joinFailing,
   nodeIdConflict,
   wanJoinFailing,
@@ -25,9 +26,11 @@ export interface JoinFailures {
   readonly discovered: readonly AutoJoinResult[];
   /** True for a server whose cluster has lost its leader. Silent addresses are no news then. */
   readonly isOutage: boolean;
+  /** True if the agent has found the servers in another way, such as through its data directory. */
+  readonly hasPeers: boolean;
 }
 
-export function lanJoinProblems({ errors, discovered, isOutage }: JoinFailures): readonly Problem[] {
+export function lanJoinProblems({ errors, discovered, isOutage, hasPeers }: JoinFailures): readonly Problem[] {
   const failures = errors.flatMap(splitFailures);
   for (const [text, type] of typesByText) {
     const cause = failures.find((failure) => failure.includes(text));
@@ -36,6 +39,7 @@ export function lanJoinProblems({ errors, discovered, isOutage }: JoinFailures):
   if (failures.length === 0 || isOutage) return [];
 
   const providers = discovered.filter(({ error }) => error !== "");
+  if (hasPeers) return [{ type: joinAddressesFailing, cause: describe([...providers.map(({ error }) => error), ...failures]) }];
   return [
     ...providers.map(({ provider, error }) => ({ type: discoveryFailing, cause: error, subject: provider })),
     { type: joinFailing, cause: describe(failures) },

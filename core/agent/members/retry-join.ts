@@ -290,7 +290,11 @@ export class ConfiguredJoins {
     const errorsOf = (pool: PoolKind): readonly string[] => this.#joins[pool].flatMap((join) => join.currentErrors());
     const discovered = this.discoveries.latest.filter(({ pool }) => pool === "lan");
     const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
-    return [...lanJoinProblems({ errors: errorsOf("lan"), discovered, isOutage }), ...wanJoinProblems(errorsOf("wan"))];
+    const errors = errorsOf("lan");
+    // This runs once a second, and `hasPeers` goes through all members.
+    const lan =
+      errors.length === 0 ? [] : lanJoinProblems({ errors, discovered, isOutage, hasPeers: hasPeers("lan", this.#options) });
+    return [...lan, ...wanJoinProblems(errorsOf("wan"))];
   }
 
   #into(pool: PoolKind, addresses: readonly string[]): RetryJoin {
