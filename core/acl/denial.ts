@@ -43,3 +43,8 @@ export function isUnknownTokenError(error: unknown): boolean {
 
 /** Begins the message of a denial that says nothing about the token, because no leader answers. */
 export const uncheckedTokenPrefix = "Permission denied: cannot check the token";
+
+/** Recognizes such a denial, also after servers have forwarded it. */
+export function isUncheckedTokenError(error: unknown): boolean {
+  return messageOf(error).includes(uncheckedTokenPrefix);
+}

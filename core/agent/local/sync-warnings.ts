@@ -1,4 +1,5 @@
 /** The warnings of anti-entropy: failed syncs, a denied agent token, and denied registrations. */
+import { isUncheckedTokenError } from "../../acl/denial.ts";
 import { type Problem, WarningGroup } from "../../warnings/group.ts";
 import { catalogSyncFailing, registrationDenied } from "../../warnings/network.ts";
 import { subjectsPerWarningMax, type WarningSink } from "../../warnings/warnings.ts";
@@ -48,7 +49,7 @@ export class SyncWarnings {
 
   onSyncSucceeded(): void {
     this.#hasFailed = false;
-    this.#warnings.clear(catalogSyncFailing);
+    this.#warnings.clear(catalogSyncFailing, "");
     this.#reportDenials();
   }
 
@@ -64,9 +65,11 @@ export class SyncWarnings {
     for (const kind of ["service", "check"] as const) {
       const registered = kind === "service" ? this.#state.services : this.#state.checks;
       for (const [id, denial] of this.#denials[kind]) {
+        // A new token would not help while the servers cannot check any.
+        const type = isUncheckedTokenError(denial) ? catalogSyncFailing : registrationDenied;
         if (!registered.has(id)) this.#denials[kind].delete(id);
         else if (problems.length < subjectsPerWarningMax)
-          problems.push({ type: registrationDenied, cause: `The ${kind} "${id}": ${denial}`, subject: `${kind} ${id}` });
+          problems.push({ type, cause: `The ${kind} "${id}": ${denial}`, subject: `${kind} ${id}` });
       }
     }
     this.#deniedRegistrations.set(problems);

@@ -1,5 +1,5 @@
 /** Turns the outcome of a write of this agent's own node into a warning about its agent token. */
-import { isUnknownTokenError } from "../../acl/denial.ts";
+import { isUncheckedTokenError, isUnknownTokenError } from "../../acl/denial.ts";
 import { agentTokenInsufficient, agentTokenInvalid, agentTokenMissing } from "../../warnings/network.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 
@@ -7,6 +7,9 @@ const types = [agentTokenMissing, agentTokenInvalid, agentTokenInsufficient];
 
 /** `denial` is the servers' error, which names a token only by its accessor ID. */
 export function reportAgentTokenDenied(warnings: WarningSink, { token, denial }: Record<"token" | "denial", string>): void {
+  // The token may well be valid. Other warnings name the outage.
+  if (isUncheckedTokenError(denial)) return;
+
   const type = token === "" ? agentTokenMissing : isUnknownTokenError(denial) ? agentTokenInvalid : agentTokenInsufficient;
   for (const other of types) if (other !== type) warnings.clear(other);
   warnings.raise(type, denial);

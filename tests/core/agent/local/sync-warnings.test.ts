@@ -39,6 +39,19 @@ describe("the warnings of anti-entropy", () => {
     assert.deepEqual(listed(), []);
   });
 
+  it("a token that the servers cannot check gives catalog-sync-failing, and no warning about the token", () => {
+    const { sync, listed } = createSyncWarnings();
+    const denial = "rpc error making call: Permission denied: cannot check the token (No path to datacenter).";
+    sync.onNodeDenied("secret", denial);
+    sync.onDenied("service", "web", denial);
+    sync.onSyncSucceeded();
+    assert.deepEqual(listed(), ["catalog-sync-failing service web"]);
+
+    sync.onInSync("service", "web");
+    sync.onSyncSucceeded();
+    assert.deepEqual(listed(), []);
+  });
+
   it("registration-denied ends when the service or check is in sync, or is deregistered", () => {
     const { sync, state, listed } = createSyncWarnings();
     sync.onDenied("service", "web", "Permission denied");
