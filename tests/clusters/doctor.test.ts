@@ -277,6 +277,21 @@ describe("consul doctor", () => {
       assert.deepEqual([code, stdout.includes("All its checks pass")], [2, false]);
   });
 
+  it("`consul doctor SERVICE` says that it cannot see the instances of agents that fail to sync", async (test) => {
+    const agent = await start(test);
+    await put(agent, "agent/service/register", { Name: "web", Port: 80 });
+    const Nodes = [
+      { Node: "denied", OutOfDateReason: "", Warnings: [{ Code: "registration-denied" }] },
+      { Node: "cut-off", OutOfDateReason: "It is cut off.", Warnings: [] },
+      { Node: "other", OutOfDateReason: "", Warnings: [{ Code: "disk-low" }] },
+    ];
+    const body = JSON.stringify({ Nodes, Unsupported: [], Unknown: [], Error: "" });
+    const { stdout } = await throughProxy(agent, ["web"], (path) =>
+      path.includes("/members/warnings") ? [200, body] : undefined,
+    );
+    assert.match(stdout, /^Not checked: Whether the catalog lacks instances at cut-off, denied, /m);
+  });
+
   it("`consul doctor` reports only the cause at an agent that is cut off from the servers", async (test) => {
     const agent = await start(test);
     const cause = {

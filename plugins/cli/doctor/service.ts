@@ -5,6 +5,8 @@ import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { NameMap, sameName } from "../../../core/types/names.ts";
+import { registrationDenied } from "../../../core/warnings/network.ts";
+import type { MemberWarnings } from "../../ui/extension.ts";
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import { readServiceHealth, reportOutage } from "./health.ts";
 import { readMemberWarnings } from "./other-agents.ts";
@@ -67,6 +69,7 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
   if (unknown.length > 0)
     report.unchecked.push(`The warnings of ${formatNames(unknown)}: ${sanitizeText(memberWarnings?.Error ?? "")}`);
   if (memberWarnings === null) report.unchecked.push("Whether the health data of other agents is out of date.");
+  if (memberWarnings) reportUnsyncedAgents(report, memberWarnings);
 
   const registered = rows.map((row, at) => explainInstance(row, { dns, self, doubts: doubtsOf(freshness[at] as Freshness) }));
   const here = self?.Config.NodeName ?? "";
@@ -118,6 +121,17 @@ const stateTexts: Readonly<Record<string, string>> = {
 const readFix = "A token needs service:read for the service, and node:read for the node of each instance.";
 const dnsTokenFix = `DNS uses acl.tokens.dns, or else the agent's default token. ${readFix}`;
 const addressFix = "Give each instance or its node an address that DNS can return.";
+
+/** An instance that never reached the catalog is known only to its own agent. */
+function reportUnsyncedAgents(report: Report, { Nodes }: MemberWarnings): void {
+  const others = Nodes.filter(({ Local }) => !Local);
+  const unsynced = others.filter(
+    ({ OutOfDateReason, Warnings }) => OutOfDateReason !== "" || Warnings.some(({ Code }) => Code === registrationDenied.code),
+  );
+  if (unsynced.length === 0) return;
+  const nodes = formatNames(unsynced.map(({ Node }) => Node));
+  report.unchecked.push(`Whether the catalog lacks instances at ${nodes}, whose updates fail. Run this command there.`);
+}
 
 function reportAbsence(report: Report, name: string, self: AgentSelfResponse | null | undefined): void {
   const mayBeHidden = self?.DebugConfig.ACLsEnabled !== false;
