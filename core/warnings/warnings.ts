@@ -166,7 +166,7 @@ function hasLasted({ type, firstRaisedAt, lastRaisedAt }: RaisedWarning, now: Mi
 }
 
 /** Types refer to each other as constants, so they cannot form a cycle. */
-function isCausedBy(type: WarningType, candidate: WarningType): boolean {
+export function isCausedBy(type: WarningType, candidate: Pick<WarningType, "code">): boolean {
   return (type.causedBy ?? []).some((cause) => cause.code === candidate.code || isCausedBy(cause, candidate));
 }
 

@@ -292,6 +292,19 @@ describe("consul doctor", () => {
     assert.match(stdout, /^Not checked: Whether the catalog lacks instances at cut-off, denied, /m);
   });
 
+  it("`consul doctor` does not take an unrelated critical warning for the cause of an outage", async (test) => {
+    const agent = await start(test);
+    const doctor = (Code: string) =>
+      throughProxy(agent, ["-skip=acl,tls,gossip"], (path) => {
+        const warning = { Code, Severity: "critical", Summary: "", Cause: "", Remedy: "", Consequences: [] };
+        if (path.startsWith("/v1/agent/warnings")) return [200, JSON.stringify([warning])];
+        return path.includes("/snapshot-schedule") ? [500, "No cluster leader"] : undefined;
+      });
+    const outage = /^CRITICAL \(api\): The agent reaches no leader/m;
+    assert.match((await doctor("registration-denied")).stdout, outage);
+    assert.doesNotMatch((await doctor("server-cannot-write")).stdout, outage);
+  });
+
   it("`consul doctor` reports only the cause at an agent that is cut off from the servers", async (test) => {
     const agent = await start(test);
     const cause = {

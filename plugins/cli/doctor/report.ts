@@ -29,6 +29,7 @@ export class Report {
   instances: readonly InstanceReport[] | undefined;
   readonly #agentWarnings: Finding[] = [];
   readonly #checkFindings: Finding[] = [];
+  #hasOutageWarning = false;
 
   /** Critical findings come first. Within a severity, the agent's warnings do, in their order. */
   get findings(): readonly Finding[] {
@@ -40,10 +41,11 @@ export class Report {
   /** Whether a critical warning of the agent, or the check of the quorum, explains an outage. */
   get explainsOutage(): boolean {
     const quorumFindings = this.#checkFindings.filter(({ Check }) => Check === "quorum");
-    return [...this.#agentWarnings, ...quorumFindings].some(isCritical);
+    return this.#hasOutageWarning || quorumFindings.some(isCritical);
   }
 
-  agentWarning(finding: Finding): void {
+  agentWarning(finding: Finding, { canCauseOutage }: { readonly canCauseOutage: boolean }): void {
+    if (canCauseOutage && isCritical(finding)) this.#hasOutageWarning = true;
     this.#agentWarnings.push(finding);
   }
 

@@ -1,8 +1,12 @@
 /** Turns the warnings of the agent into findings. They come first, because they name causes. */
-import { noLeader, serversUnreachable } from "../../../core/warnings/network.ts";
-import { isOrHides } from "../../../core/warnings/warnings.ts";
+import { leaderUnreachable, noLeader, serversUnreachable } from "../../../core/warnings/network.ts";
+import { leadershipFailing, serverBehind } from "../../../core/warnings/servers.ts";
+import { isCausedBy, isOrHides } from "../../../core/warnings/warnings.ts";
 import { type AgentReader, type WarningResponse, warningsPath } from "./reader.ts";
 import { type Report, sanitizeLongText, sanitizeText } from "./report.ts";
+
+/** With these problems, or one of their causes, requests that need a leader fail. */
+const outages = [noLeader, leaderUnreachable, leadershipFailing, serverBehind];
 
 export interface WarningFilter {
   /** Codes that `-skip` names. */
@@ -22,13 +26,18 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
     if (filter.onlyCritical && warning.Severity !== "critical") continue;
     // To accept a problem is not to accept the others that it hides.
     if (filter.skipped.includes(warning.Code) && warning.Consequences.length === 0) continue;
-    report.agentWarning({
+    const finding = {
       Check: sanitizeText(warning.Code),
       Severity: warning.Severity === "critical" ? "critical" : "warning",
       Problem: sanitizeLongText(`${warning.Summary} ${warning.Cause}`),
       Fix: sanitizeLongText(warning.Remedy),
-    });
+    } as const;
+    report.agentWarning(finding, { canCauseOutage: canCauseOutage(warning) });
   }
+}
+
+function canCauseOutage({ Code, Consequences }: WarningResponse): boolean {
+  return [Code, ...Consequences].some((code) => outages.some((type) => type.code === code || isCausedBy(type, { code })));
 }
 
 /**
