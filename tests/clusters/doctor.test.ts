@@ -342,6 +342,19 @@ describe("consul doctor", () => {
     assert.equal(info.code, 0, info.stderr);
   });
 
+  it("`consul doctor` does not blame the recovery token for stale reads that reject it during an outage", async (test) => {
+    const agent = await start(test);
+    const doctor = (deniedPaths: RegExp) =>
+      throughProxy(agent, [insecure], (path) => {
+        if (deniedPaths.test(path)) return [403, "ACL not found"];
+        return path.includes("/status/leader") ? [200, '""'] : undefined;
+      });
+    const { stdout } = await doctor(/raft\/configuration/);
+    assert.deepEqual(stdout.match(/^(CRITICAL|WARNING) \S+/gm), ["CRITICAL (quorum):"]);
+    assert.match(stdout, /^Not checked: All that needs \S+configuration, because the token works only at this agent/m);
+    assert.match((await doctor(/raft\/configuration|agent\/self/)).stdout, /^WARNING \(token\)/m);
+  });
+
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
     const agent = await start(test);
     const { code, stdout } = await finds(agent, ["-format=json"], /^(?!.*"(?:quorum|api)")/s);

@@ -2,7 +2,7 @@
  * Reads from the agent for `consul doctor`. A read that is denied or fails becomes a finding, so a
  * check that could not be made never counts as passed.
  */
-import { uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
+import { isUnknownTokenError, uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
@@ -20,6 +20,7 @@ const requestTimeout: Millis = 15_000;
 const responseBytesMax = 256 * 1024 * 1024;
 export const warningsPath = "/v1/agent/warnings";
 export const memberWarningsPath = "/v1/agent/members/warnings";
+const selfPath = "/v1/agent/self";
 const leaderPath = "/v1/status/leader";
 /** An error with one of these texts says nothing about the request or its token. */
 const outageTexts = [uncheckedTokenPrefix, noLeader().message, noKnownServersMessage, dialPrefix];
@@ -121,7 +122,7 @@ export class AgentReader {
   }
 
   self(): Promise<AgentSelfResponse | null | undefined> {
-    return this.read<AgentSelfResponse>("/v1/agent/self");
+    return this.read<AgentSelfResponse>(selfPath);
   }
 
   /** The address of the leader, or "" if the agent knows none. Undefined after a failure. */
@@ -153,7 +154,11 @@ export class AgentReader {
     const [denial] = this.#denials.values();
     if (denial !== undefined) {
       const paths = formatNames([...this.#denials.keys()]);
-      report.warning("token", `The token may not read ${paths}: ${sanitizeText(denial)}`, tokenRequiredHint);
+      // The agent knows its recovery token, which is meant for outages, but the catalog does not.
+      const isRecoveryToken = isUnknownTokenError(denial.trim()) && !this.#denials.has(selfPath);
+      if (isRecoveryToken && report.explainsOutage)
+        report.unchecked.push(`All that needs ${paths}, because the token works only at this agent.`);
+      else report.warning("token", `The token may not read ${paths}: ${sanitizeText(denial)}`, tokenRequiredHint);
     }
 
     for (const [path, error] of this.#otherFailures) {
