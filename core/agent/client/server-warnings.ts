@@ -1,6 +1,6 @@
 /**
  * A client agent's problems with its servers. This sends nothing while they respond: even an idle
- * agent asks a server for the leader now and then (cluster.ts), and the outcomes of all calls count.
+ * agent asks a server for the leader now and then (cluster.ts), and each call's outcome counts.
  */
 import { tlsWarningFor } from "../../tls/failures.ts";
 import type { AgentTls } from "../../tls/tls.ts";
