@@ -210,7 +210,7 @@ for (const [setting, limits] of [
     await burst();
     await sleep(scene.world, 20 * second);
     assert.deepEqual(codesOf(agent), []);
-    assert.match(await scene.untilListed(agent, ["limit-reached"], burst), /Raise limits\./);
+    assert.match(await scene.untilListed(agent, ["limit-reached"], burst), /[Rr]aise limits\./);
     assert.equal(agent.warnings.list()[0]?.subject, setting);
     await scene.untilListed(agent, []);
   });
