@@ -277,6 +277,34 @@ describe("consul doctor", () => {
       assert.deepEqual([code, stdout.includes("All its checks pass")], [2, false]);
   });
 
+  it("`consul doctor SERVICE` says that it cannot see the instances of agents that fail to sync", async (test) => {
+    const agent = await start(test);
+    await put(agent, "agent/service/register", { Name: "web", Port: 80 });
+    const Nodes = [
+      { Node: "denied", OutOfDateReason: "", Warnings: [{ Code: "registration-denied" }] },
+      { Node: "cut-off", OutOfDateReason: "It is cut off.", Warnings: [] },
+      { Node: "other", OutOfDateReason: "", Warnings: [{ Code: "disk-low" }] },
+    ];
+    const body = JSON.stringify({ Nodes, Unsupported: [], Unknown: [], Error: "" });
+    const { stdout } = await throughProxy(agent, ["web"], (path) =>
+      path.includes("/members/warnings") ? [200, body] : undefined,
+    );
+    assert.match(stdout, /^Not checked: Whether the catalog lacks instances at cut-off, denied, /m);
+  });
+
+  it("`consul doctor` does not take an unrelated critical warning for the cause of an outage", async (test) => {
+    const agent = await start(test);
+    const doctor = (Code: string) =>
+      throughProxy(agent, ["-skip=acl,tls,gossip"], (path) => {
+        const warning = { Code, Severity: "critical", Summary: "", Cause: "", Remedy: "", Consequences: [] };
+        if (path.startsWith("/v1/agent/warnings")) return [200, JSON.stringify([warning])];
+        return path.includes("/snapshot-schedule") ? [500, "No cluster leader"] : undefined;
+      });
+    const outage = /^CRITICAL \(api\): The agent reaches no leader/m;
+    assert.match((await doctor("registration-denied")).stdout, outage);
+    assert.doesNotMatch((await doctor("server-cannot-write")).stdout, outage);
+  });
+
   it("`consul doctor` reports only the cause at an agent that is cut off from the servers", async (test) => {
     const agent = await start(test);
     const cause = {
@@ -312,6 +340,19 @@ describe("consul doctor", () => {
       assert.doesNotMatch(stdout, /Give a token/);
     }
     assert.equal(info.code, 0, info.stderr);
+  });
+
+  it("`consul doctor` does not blame the recovery token for stale reads that reject it during an outage", async (test) => {
+    const agent = await start(test);
+    const doctor = (deniedPaths: RegExp) =>
+      throughProxy(agent, [insecure], (path) => {
+        if (deniedPaths.test(path)) return [403, "ACL not found"];
+        return path.includes("/status/leader") ? [200, '""'] : undefined;
+      });
+    const { stdout } = await doctor(/raft\/configuration/);
+    assert.deepEqual(stdout.match(/^(CRITICAL|WARNING) \S+/gm), ["CRITICAL (quorum):"]);
+    assert.match(stdout, /^Not checked: All that needs \S+configuration, because the token works only at this agent/m);
+    assert.match((await doctor(/raft\/configuration|agent\/self/)).stdout, /^WARNING \(token\)/m);
   });
 
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
