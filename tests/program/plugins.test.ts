@@ -64,6 +64,30 @@ describe("the guide to plugins", () => {
     );
   });
 
+  it("the plugin guide's audit sink logs a deleted key", async (test) => {
+    const { cwd } = folderWith(filesOf("deletions.mjs"));
+    const agent = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=deletions.mjs"] });
+    test.after(() => agent.stop());
+
+    await agent.request("DELETE", "/v1/kv/config/?recurse");
+
+    await agent.said(/Deleted: key=config\/ action=delete-tree/);
+  });
+
+  it("the plugin guide's inventory plugin raises a warning that consul doctor prints", async (test) => {
+    const settings = 'plugins { "./inventory.mjs" { config { url = "http://127.0.0.1:1/" } } }';
+    const { cwd, sh } = folderWith({ ...filesOf("inventory.mjs"), "inventory.hcl": settings });
+    const agent = await RunningAgent.start({ cwd, args: ["-dev", "-config-file=inventory.hcl"] });
+    test.after(() => agent.stop());
+    // Each runtime has its own message for a failed fetch.
+    const output = `…\n${guide.take("WARNING (inventory.unreachable)").replace("fetch failed", "…")}…`;
+
+    await agent.said(/code=inventory\.unreachable/);
+
+    const { stdout } = await sh("consul doctor", agent);
+    assert.ok(isOutputOf({ command: "consul doctor", output }, stdout), stdout);
+  });
+
   it("every code listing of the plugin guide is covered by a test", () => {
     guide.take("visits.test.mjs"); // tests/program/package.test.ts runs it
     guide.assertAllTaken();
