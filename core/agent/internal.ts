@@ -88,7 +88,7 @@ export { serverOf } from "./members/servers.ts";
 
 // ACLs: checking the permissions of a caller.
 
-export { isUnknownTokenError, permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
+export { isUncheckedTokenError, isUnknownTokenError, permissionDeniedError, unknownTokenError } from "../acl/denial.ts";
 export { denialsPerTokenMax } from "../acl/denials.ts";
 export { permissionsTo } from "../acl/operations.ts";
 export { authorizeRequest, requirePermissions } from "../api/admit.ts";

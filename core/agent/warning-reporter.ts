@@ -30,7 +30,9 @@ export class WarningReporter {
     for (const warning of current) {
       if (previous.some((other) => isSame(warning, other))) continue;
       const { severity, summary, cause, remedy } = warning;
-      this.#logger.log(severity === "critical" ? "error" : "warn", summary, { ...identityOf(warning), cause, remedy });
+      // A colon and the fields follow the message.
+      const message = summary.replace(/\.$/, "");
+      this.#logger.log(severity === "critical" ? "error" : "warn", message, { ...identityOf(warning), cause, remedy });
     }
   }
 

@@ -1,6 +1,7 @@
 /** Finds the TLS misconfiguration behind a failed connection to a server. */
 import { hasErrorCode, messageOf } from "../types/errors.ts";
 import {
+  autoEncryptRefused,
   certificateNotYetValid,
   certificateRefused,
   serverCertificateExpired,
@@ -9,6 +10,12 @@ import {
   tlsWrongName,
 } from "../warnings/network.ts";
 import type { WarningType } from "../warnings/warnings.ts";
+
+interface TlsUse {
+  readonly usesTls: boolean;
+  /** True if the agent's certificate is one that the servers have issued. */
+  readonly usesAutoEncrypt?: boolean;
+}
 
 /** The first match counts. The adapters word these errors as Go does, except for a wrong name. */
 const typesByText: readonly (readonly [RegExp, WarningType])[] = [
@@ -24,7 +31,13 @@ const typesByText: readonly (readonly [RegExp, WarningType])[] = [
  * `error` is that of a connection on which the server has sent no response. Returns undefined if it
  * has nothing to do with TLS, such as a timeout.
  */
-export function tlsWarningFor(error: unknown, { usesTls }: { readonly usesTls: boolean }): WarningType | undefined {
+export function tlsWarningFor(error: unknown, { usesTls, usesAutoEncrypt }: TlsUse): WarningType | undefined {
+  const type = classify(error, usesTls);
+  // The CA of such a certificate is in the catalog, which a restarted server may not have yet.
+  return type === certificateRefused && usesAutoEncrypt ? autoEncryptRefused : type;
+}
+
+function classify(error: unknown, usesTls: boolean): WarningType | undefined {
   const message = messageOf(error);
   const known = typesByText.find(([pattern]) => pattern.test(message));
   if (known !== undefined) return known[1];

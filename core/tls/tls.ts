@@ -123,6 +123,11 @@ export class AgentTls {
     this.#change({ callerRoots });
   }
 
+  /** True if the certificate for connections to servers has come from `auto_encrypt`. */
+  get usesAutoEncrypt(): boolean {
+    return this.#sources.adopted !== undefined && this.#sources.loaded.rpc.identity === undefined;
+  }
+
   /** True if connections to servers use TLS. */
   get isUsedOutgoing(): boolean {
     return this.#policy.dialing.verifyPeer;

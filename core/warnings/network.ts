@@ -110,6 +110,16 @@ export const certificateRefused: WarningType = {
   causedBy: [certificateExpired, certificateNotYetValid],
 };
 
+export const autoEncryptRefused: WarningType = {
+  code: "auto-encrypt-refused",
+  severity: "warning",
+  summary:
+    "The servers refuse the certificate that they have issued to this agent, probably because they have restarted and have no leader.",
+  remedy: "Run consul doctor at a server, and restore the quorum. If the cluster has a leader, restart this agent.",
+  delay: misconfigurationDelay,
+  causedBy: [certificateExpired, certificateNotYetValid],
+};
+
 export const autoEncryptDenied: WarningType = {
   code: "auto-encrypt-denied",
   severity: "warning",
@@ -295,7 +305,7 @@ export const serversUnreachable: WarningType = {
   severity: "critical",
   summary: "The agent cannot connect to any server, so its requests fail and its health data is out of date.",
   remedy: "Make sure that the servers run, and that no firewall blocks their server port (TCP 8300 by default).",
-  causedBy: [noKnownServers, ...tlsFailures, autoEncryptDenied, autoEncryptFailing],
+  causedBy: [noKnownServers, ...tlsFailures, autoEncryptRefused, autoEncryptDenied, autoEncryptFailing],
 };
 
 // The servers among themselves.

@@ -91,6 +91,6 @@ export const limitReached: WarningType = {
   code: "limit-reached",
   severity: "warning",
   summary: "The agent keeps refusing or delaying requests or connections, because they exceed a limit.",
-  remedy: "Reduce the load from the clients, or raise the limit that the cause names.",
+  remedy: "Find the busiest callers with `consul top`, and reduce their load, or raise the limit that the cause names.",
   expiresAfter: 30_000,
 };

@@ -16,6 +16,7 @@ import {
   type ClientContext,
   dialPrerequisites,
   isServerOutageError,
+  isUncheckedTokenError,
   type Random,
   randomBelow,
   WarningGroup,
@@ -127,7 +128,8 @@ export class AutoEncrypt {
   /** A failed connection is reported with those of other calls, together with its own remedy. */
   #warnAbout(error: unknown, server: Address): void {
     const isConnectionFailure = isServerOutageError(error) && !hasErrorCode(error, "no-leader");
-    const type = hasErrorCode(error, "permission-denied") ? autoEncryptDenied : autoEncryptFailing;
+    const isDenied = hasErrorCode(error, "permission-denied") && !isUncheckedTokenError(error);
+    const type = isDenied ? autoEncryptDenied : autoEncryptFailing;
     const cause = `The request to the server ${formatAddress(server)} failed: ${messageOf(error)}`;
     if (!isConnectionFailure) this.#warnings.set([{ type, cause }]);
   }

@@ -219,6 +219,7 @@ describe("consul doctor", () => {
     const all = await doctor("-skip=tls,gossip,backup");
     assert.deepEqual(checksOf(all), ["zone.with-effects", "zone.alone", "acl"]);
     assert.match(all.stdout, /It is wrong\. A voter has lost.*systemctl restart consul\n {2}Fix it\.$/m);
+    assert.match(all.stdout, /^Note: zone\.with-effects probably also causes other\./m);
     assert.deepEqual(checksOf(await doctor(`${insecure},zone.alone,zone.with-effects`)), ["zone.with-effects"]);
   });
 
@@ -353,6 +354,17 @@ describe("consul doctor", () => {
     assert.deepEqual(stdout.match(/^(CRITICAL|WARNING) \S+/gm), ["CRITICAL (quorum):"]);
     assert.match(stdout, /^Not checked: All that needs \S+configuration, because the token works only at this agent/m);
     assert.match((await doctor(/raft\/configuration|agent\/self/)).stdout, /^WARNING \(token\)/m);
+  });
+
+  it("`consul doctor` at a join-code client points to the quorum when a restarted server refuses its certificate", async (test) => {
+    const { servers, folder, start, invite, addressOf } = await secureCluster(test, 3);
+    const client = await start(4, temporaryFolder(), ["-node=client", `-bind=${addressOf(4)}`, await invite()]);
+    for (const server of servers) server.signal("SIGKILL");
+    await Promise.all(servers.map((server) => server.ended()));
+    await start(1, join(folder, "s1"), ["-config-dir=."], /running/);
+
+    const { stdout } = await finds(client, [], /^CRITICAL \(auto-encrypt-refused\).*\n.*restore the quorum/);
+    assert.doesNotMatch(stdout, /cert_file/);
   });
 
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {

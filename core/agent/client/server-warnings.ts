@@ -13,7 +13,7 @@ import type { ClientRpcStack, ConnectionFailure } from "./servers.ts";
 export interface ServerWarningsOptions {
   readonly warnings: WarningSink;
   readonly datacenter: string;
-  readonly tls: Pick<AgentTls, "isUsedOutgoing">;
+  readonly tls: Pick<AgentTls, "isUsedOutgoing" | "usesAutoEncrypt">;
   readonly servers: Pick<ClientRpcStack, "checkServers" | "connectionFailures" | "size">;
   readonly cluster: Pick<ClientCluster, "isLeaderless">;
   /** Called when a server responds after none could be reached. */
@@ -54,7 +54,7 @@ export class ServerWarnings {
     const cause = failures.map(({ description }) => description).join("; ");
     const problems: Problem[] = [{ type: serversUnreachable, cause }];
     for (const failure of failures) {
-      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing });
+      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing, usesAutoEncrypt: tls.usesAutoEncrypt });
       if (type !== undefined && !problems.some((known) => known.type === type))
         problems.push({ type, cause: failure.description });
     }

@@ -42,8 +42,8 @@ Makes a CA, a gossip key, and a folder for each server with its certificate and 
 client agents and the command line.
 
 ACLs deny all that no token allows. The file management.token gets the first token. The servers make their own agent tokens,
-and those of clients that start with a join code. The file recovery.token gets a token that lets you examine a server while
-the cluster has no leader.
+and those of clients that start with a join code. The file recovery.token gets a token that controls the agent of each
+server, also while the cluster has no leader.
 
 ADDRESS is the IP address or host name at which the other agents reach a server. NAME becomes its node name.`,
   examples: [{ purpose: "Prepare a cluster of three", line: "consul tls init s1=10.0.0.1 s2=10.0.0.2 s3=10.0.0.3" }],

@@ -2,11 +2,10 @@
  * /v1/agent/warnings has the current problems of this agent, and /v1/agent/members/warnings those
  * of all agents of its datacenter. Consul lacks both routes.
  */
-import { uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
+import { isUncheckedTokenError } from "../../../core/acl/denial.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { NodeWarnings } from "../../../core/api/cluster-warnings.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
 import { aclFilteredHeaders, agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
@@ -27,7 +26,7 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
     // The same permission shows these causes in the log, through /v1/agent/monitor.
     agent.acl.demand(await callerOf(agent, request), { ...agentRead, name: agent.config.nodeName });
   } catch (error) {
-    if (!messageOf(error).startsWith(uncheckedTokenPrefix)) throw error;
+    if (!isUncheckedTokenError(error)) throw error;
     return reply(withoutDetails(agent.warnings.list()), ["X-Consul-Results-Filtered-By-Acls", "true"]);
   }
   return reply(agent.warnings.list());

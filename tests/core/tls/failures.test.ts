@@ -24,4 +24,9 @@ describe("the TLS warning for a failed connection", () => {
     it(`an agent ${usesTls ? "with" : "without"} TLS reports "${message}" as ${code ?? "no problem of TLS"}`, () => {
       assert.equal(tlsWarningFor(new AgentError(errorCode, { message }), { usesTls })?.code, code);
     });
+
+  it("an agent does not ask for new files when the servers refuse its certificate from auto_encrypt", () => {
+    const error = new AgentError("connection-closed", { message: closed });
+    assert.equal(tlsWarningFor(error, { usesTls: true, usesAutoEncrypt: true })?.code, "auto-encrypt-refused");
+  });
 });

@@ -152,8 +152,8 @@ describe("WarningReporter", () => {
     warnings.clear(typeOf("join"));
     report();
     assert.deepEqual(lines, [
-      "warn join is wrong. join,lan,failed,Fix join.",
-      "error key is wrong. key,wrong,Fix key.",
+      "warn join is wrong join,lan,failed,Fix join.",
+      "error key is wrong key,wrong,Fix key.",
       "info Warning cleared key",
     ]);
   });
