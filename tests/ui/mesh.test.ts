@@ -173,7 +173,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
 
   it("the Intentions page sorts by precedence and explains whether one service may call another", () =>
     open("intentions", async (page) => {
-      await lists(page, "admin", "web", "* (all services)");
+      await lists(page, "admin", "api", "web", "api", "* (all services)", "db");
       await sees(page, "Without an intention, a connection is denied.");
       const cases = [
         ["web", "api", "web may call api", "The intention web → api decides, with precedence 9."],
@@ -189,7 +189,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       }
       await accessible(page);
       await field(page, "Search intentions").fill("audit");
-      await lists(page, "* (all services)");
+      await lists(page, "* (all services)", "db");
     }));
 
   it("the Intentions page creates, updates and deletes an intention", () =>
