@@ -393,7 +393,7 @@ describe("consul doctor", () => {
       [root],
       /cannot connect to the gossip port 127.0.0.2:\d+ of odd, the server port 127.0.0.2:\d+ of odd/,
       /The clock of odd is (9|10) min ahead of this machine's/,
-      /The agent's certificate expires in 9 days/,
+      /^WARNING \(certificate-expiring\): .*in 9 days/,
       /ACLs allow by default/,
       /The server port accepts callers without a certificate/,
     );

@@ -146,9 +146,11 @@ class Machine {
     return waitFor(read, holds, (warnings) => `${JSON.stringify(warnings)}\n${this.agent.output.slice(-3000)}`);
   }
 
-  async doctor(): Promise<readonly { readonly Check: string; readonly Problem: string; readonly Fix: string }[]> {
+  async doctor(
+    ...flags: string[]
+  ): Promise<readonly { readonly Check: string; readonly Problem: string; readonly Fix: string }[]> {
     const env = { CONSUL_HTTP_ADDR: `${this.address}:8500`, CONSUL_HTTP_TOKEN: this.#cluster.management };
-    const { stdout, stderr } = await run(...consulCommand(["doctor", "-format=json"]), { env });
+    const { stdout, stderr } = await run(...consulCommand(["doctor", "-format=json", ...flags]), { env });
     assert.notEqual(stdout, "", stderr);
     return JSON.parse(stdout).Findings;
   }
@@ -438,7 +440,8 @@ async function examine(test: TestContext, cluster: Cluster, { code, severity, ca
   await repair();
   await cluster.manage("PUT", `/v1/kv/${machine.name}`, "repaired", machine.agent);
   await machine.waitForWarnings((warnings) => warnings.length === 0);
-  const remaining = await machine.doctor();
+  // Other agents of this cluster are still misconfigured.
+  const remaining = await machine.doctor("-skip=agents");
   assert.deepEqual(
     remaining.filter(({ Check }) => codes.includes(Check)),
     [],

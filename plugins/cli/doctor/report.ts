@@ -31,11 +31,10 @@ export class Report {
   readonly #checkFindings: Finding[] = [];
   #hasOutageWarning = false;
 
-  /** Critical findings come first. Within a severity, the agent's warnings do, in their order. */
+  /** The agent's own warnings come first, in their order, and then the other critical findings. */
   get findings(): readonly Finding[] {
     const byCheck = this.#checkFindings.toSorted((a, b) => a.Check.localeCompare(b.Check));
-    const all = [...this.#agentWarnings, ...byCheck];
-    return [...all.filter(isCritical), ...all.filter((finding) => !isCritical(finding))];
+    return [...this.#agentWarnings, ...byCheck.filter(isCritical), ...byCheck.filter((finding) => !isCritical(finding))];
   }
 
   /** Whether a critical warning of the agent, or the check of the quorum, explains an outage. */
