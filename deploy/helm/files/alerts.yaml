@@ -25,13 +25,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }}. Run consul doctor there for the cause and the remedy."
 
-      # The series has the labels "code" and "severity", and the alert keeps them.
-      - alert: ConsulAgentWarning
-        expr: consul_agent_warnings > 0
-        for: 2m
-        annotations:
-          summary: "{{ $labels.instance }} reports {{ $labels.code }}. Run consul doctor there for the cause and the remedy."
-
       - alert: ConsulNoLeader
         expr: count by (job) (up{job=~"consul.*"}) unless on (job) consul_server_isLeader == 1
         for: 30s

@@ -137,10 +137,11 @@ function identity(agent: AgentApi): JsonObject {
     ReconnectTimeoutWAN: duration(config.reconnectTimeoutWan),
     RejoinAfterLeave: config.rejoinAfterLeave,
     RetryJoinIntervalLAN: duration(config.retryInterval),
-    RetryJoinLAN: config.retryJoin.map(redactAutoJoinEntry),
+    // Consul 1.21 shows start_join here, too.
+    RetryJoinLAN: [...config.retryJoin, ...config.startJoin].map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsLAN: config.retryMax,
     RetryJoinIntervalWAN: duration(config.retryIntervalWan),
-    RetryJoinWAN: config.retryJoinWan.map(redactAutoJoinEntry),
+    RetryJoinWAN: [...config.retryJoinWan, ...config.startJoinWan].map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsWAN: config.retryMaxWan,
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,

@@ -30,7 +30,8 @@ const openMax = 2000;
 export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
 /** Only Proconsul has these tags and this row of its statistics (docs/reference/differences.md). */
-const ownRelease = /(?:\n *)?"proconsul(?:_start|_warnings)?": ?"[^"]*",|proconsul(?:_start|_warnings)?=[^,]*,|\tproconsul(?: = .*)?\n/g;
+const ownRelease =
+  /(?:\n *)?"proconsul(?:_start|_warnings)?": ?"[^"]*",|proconsul(?:_start|_warnings)?=[^,]*,|\tproconsul(?: = .*)?\n/g;
 
 export class Side {
   readonly agent: RunningAgent;
