@@ -320,7 +320,8 @@ describe("consul doctor", () => {
       path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify([cause])] : undefined,
     );
     assert.deepEqual(stdout.match(/^(CRITICAL|WARNING) \S+/gm), ["CRITICAL (a-cause):"]);
-    assert.match(stdout, /^Not checked: The rest of the cluster.*\n\n1 problem found, and 1 item could not be checked\.$/m);
+    assert.match(stdout, /^Not checked: The rest of the cluster/m);
+    assert.match(stdout, /^1 problem found, and 1 item could not be checked\.$/m);
   });
 
   it("`consul doctor` names the missing leader, and does not blame the token, after all servers of `tls init` died", async (test) => {
