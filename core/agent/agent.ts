@@ -242,7 +242,7 @@ export class Agent implements AgentApi {
     });
     this.#joins = this.#createJoins();
     this.#joinWarnings = new WarningGroup(this.warnings);
-    this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#emitMetrics() });
+    this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#onSecond() });
     const { sections } = config;
     this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
   }
@@ -690,6 +690,12 @@ export class Agent implements AgentApi {
     return registrations;
   }
 
+  /** Called once a second. */
+  #onSecond(): void {
+    this.#emitMetrics();
+    this.#updateWarnings();
+  }
+
   #emitMetrics(): void {
     this.#role.emitMetrics();
     this.tls.expiry.emitMetrics();
@@ -697,6 +703,10 @@ export class Agent implements AgentApi {
     for (const emit of this.#plugins.extensions(gaugeEmitters)) emit();
     const { metrics } = this.#dependencies.runtime;
     metrics.gauge("registrations.cannot_write").set(this.#registrations.writeFailure === undefined ? 0 : 1);
+  }
+
+  /** Raises the warnings that follow from the current state, and then reports the whole list. */
+  #updateWarnings(): void {
     this.#role.updateWarnings();
     this.#joinWarnings.set(this.#joins.problems());
     this.#pauses.tick();

@@ -17,7 +17,7 @@ export {
   memberVersionText,
   type Peer,
 } from "./rules/cluster.ts";
-export { groupWarnings, type MemberWarnings, type WarningGroup } from "./rules/warnings.ts";
+export { type AgentWarning, type GroupedWarning, groupWarnings, type MemberWarnings } from "./rules/warnings.ts";
 
 /** `path` begins and ends with a slash. The first request loads the page's bytes. */
 export function consoleRoute(path: string, facts: () => PageConfig = () => ({})): PageRoute {

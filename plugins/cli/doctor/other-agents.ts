@@ -1,6 +1,6 @@
 /** Turns the warnings of the other agents into findings, one for each code. */
 import { noLeader } from "../../../core/warnings/network.ts";
-import { groupWarnings, type MemberWarnings, type WarningGroup } from "../../ui/extension.ts";
+import { type GroupedWarning, groupWarnings, type MemberWarnings } from "../../ui/extension.ts";
 import { type AgentReader, memberWarningsPath } from "./reader.ts";
 import { formatNames, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 import { reportsNoLeader } from "./warnings.ts";
@@ -19,7 +19,7 @@ export async function agents(agent: AgentReader, report: Report, skipped: readon
 
   const knowsNoLeader = reportsNoLeader(await agent.warnings());
   for (const group of groupWarnings(response.Nodes.filter(({ Local }) => !Local))) {
-    // To accept a problem is not to accept the others that it hides.
+    // -skip keeps a warning that hides others, because they would disappear with it.
     const isAccepted = skipped.includes(group.code) && !group.hidesOthers && group.outOfDateNodes.length === 0;
     const isRepetition = knowsNoLeader && group.code === noLeader.code;
     if (!isAccepted && !isRepetition) reportGroup(report, group);
@@ -30,7 +30,7 @@ export async function agents(agent: AgentReader, report: Report, skipped: readon
   reportGaps(report, response);
 }
 
-function reportGroup(report: Report, group: WarningGroup): void {
+function reportGroup(report: Report, group: GroupedWarning): void {
   const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
   const shownCauses = causes.slice(0, causesMax);
   const sentences = [

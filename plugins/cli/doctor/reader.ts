@@ -10,6 +10,7 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { dialPrefix, messageOf, noKnownServersMessage, noLeader } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { AgentWarning } from "../../ui/extension.ts";
 import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
 import type { CliContext } from "../context.ts";
@@ -53,16 +54,6 @@ export interface AgentSelfResponse {
     readonly VerifyOutgoing?: boolean;
     readonly TLS?: { readonly InternalRPC?: { readonly VerifyIncoming?: boolean; readonly VerifyOutgoing?: boolean } };
   };
-}
-
-/** An item of /v1/agent/warnings. */
-export interface WarningResponse {
-  readonly Code: string;
-  readonly Severity: string;
-  readonly Summary: string;
-  readonly Cause: string;
-  readonly Remedy: string;
-  readonly Consequences: readonly string[];
 }
 
 /** The error of a read, by path. */
@@ -131,8 +122,8 @@ export class AgentReader {
   }
 
   /** The agent's warnings. Empty if it does not report any, or if they cannot be read. */
-  async warnings(): Promise<readonly WarningResponse[]> {
-    return (await this.read<WarningResponse[]>(warningsPath)) ?? [];
+  async warnings(): Promise<readonly AgentWarning[]> {
+    return (await this.read<AgentWarning[]>(warningsPath)) ?? [];
   }
 
   /** Whether the agent cannot check any token, because it reaches no leader. */

@@ -1,8 +1,9 @@
 /** Turns the warnings of the agent into findings. They come first, because they name causes. */
 import { leaderUnreachable, noLeader, serversUnreachable } from "../../../core/warnings/network.ts";
 import { leadershipFailing, serverBehind } from "../../../core/warnings/servers.ts";
-import { isCausedBy, isOrHides } from "../../../core/warnings/warnings.ts";
-import { type AgentReader, type WarningResponse, warningsPath } from "./reader.ts";
+import { isCausedBy, isOrHides, type WarningType } from "../../../core/warnings/warnings.ts";
+import type { AgentWarning } from "../../ui/extension.ts";
+import { type AgentReader, warningsPath } from "./reader.ts";
 import { type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 
 /** With these problems, or one of their causes, requests that need a leader fail. */
@@ -15,7 +16,7 @@ export interface WarningFilter {
 }
 
 export async function reportWarnings(agent: AgentReader, report: Report, filter: WarningFilter): Promise<void> {
-  const warnings = await agent.read<WarningResponse[]>(warningsPath);
+  const warnings = await agent.read<AgentWarning[]>(warningsPath);
   if (warnings === null) {
     report.unchecked.push(
       "The agent's own warnings, such as those about certificates, memory and disks. It does not report any.",
@@ -24,7 +25,7 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
 
   for (const warning of warnings ?? []) {
     if (filter.onlyCritical && warning.Severity !== "critical") continue;
-    // To accept a problem is not to accept the others that it hides.
+    // -skip keeps a warning that hides others, because they would disappear with it.
     if (filter.skipped.includes(warning.Code) && warning.Consequences.length === 0) continue;
     const finding = {
       Check: sanitizeText(warning.Code),
@@ -38,18 +39,22 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
   }
 }
 
-function canCauseOutage({ Code, Consequences }: WarningResponse): boolean {
+function canCauseOutage({ Code, Consequences }: AgentWarning): boolean {
   return [Code, ...Consequences].some((code) => outages.some((type) => type.code === code || isCausedBy(type, { code })));
 }
 
 /**
  * Whether the agent knows why it cannot reach the servers. Its view of the cluster is then wrong.
  */
-export function isCutOff(warnings: readonly WarningResponse[]): boolean {
-  return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, serversUnreachable));
+export function isCutOff(warnings: readonly AgentWarning[]): boolean {
+  return listsOrHides(warnings, serversUnreachable);
 }
 
 /** Whether the agent already reports that there is no leader, or the cause of that. */
-export function reportsNoLeader(warnings: readonly WarningResponse[]): boolean {
-  return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, noLeader));
+export function reportsNoLeader(warnings: readonly AgentWarning[]): boolean {
+  return listsOrHides(warnings, noLeader);
+}
+
+function listsOrHides(warnings: readonly AgentWarning[], type: WarningType): boolean {
+  return warnings.some(({ Code, Consequences }) => isOrHides({ code: Code, consequences: Consequences }, type));
 }

@@ -27,7 +27,7 @@ export interface MemberWarnings {
 }
 
 /** The warnings of all nodes that have one code. */
-export interface WarningGroup {
+export interface GroupedWarning {
   readonly code: string;
   readonly summary: string;
   readonly remedy: string;
@@ -49,7 +49,7 @@ interface Occurrence {
 }
 
 /** Critical groups come first, and then those with the most nodes. */
-export function groupWarnings(nodes: readonly NodeWithWarnings[]): readonly WarningGroup[] {
+export function groupWarnings(nodes: readonly NodeWithWarnings[]): readonly GroupedWarning[] {
   const byCode = new Map<string, Occurrence[]>();
   for (const node of nodes) {
     for (const warning of node.Warnings) {
@@ -63,7 +63,7 @@ export function groupWarnings(nodes: readonly NodeWithWarnings[]): readonly Warn
   return groups.sort((a, b) => Number(b.isCritical) - Number(a.isCritical) || b.nodes.length - a.nodes.length);
 }
 
-function toGroup(all: readonly Occurrence[]): WarningGroup {
+function toGroup(all: readonly Occurrence[]): GroupedWarning {
   const namesOf = (some: readonly Occurrence[]) => [...new Set(some.map(({ node }) => node.Node))];
   const detailed = all.filter(({ warning }) => warning.Cause !== "");
   // A warning of a plugin has its own texts only where it has a cause, too.

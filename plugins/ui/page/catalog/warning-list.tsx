@@ -1,6 +1,6 @@
 /** Cards with warnings. Their texts come from the agents, and are always in English. */
 import type { ComponentChildren } from "preact";
-import { type AgentWarning, groupWarnings, type WarningGroup } from "../../rules/warnings.ts";
+import { type AgentWarning, type GroupedWarning, groupWarnings } from "../../rules/warnings.ts";
 import { useLive } from "../base/live.ts";
 import { displayName, markInvisible } from "../base/messages.ts";
 import { href } from "../base/router.ts";
@@ -18,7 +18,7 @@ const namesText = (names: readonly string[]): string =>
   t.list(names.slice(0, namesMax).map(displayName), names.length - namesMax);
 
 /** One line of plain text, for a chat. */
-export const warningSummaryLine = ({ nodes, code, summary }: WarningGroup): string =>
+export const warningSummaryLine = ({ nodes, code, summary }: GroupedWarning): string =>
   `- ${namesText(nodes)}, ${code}: ${summary}`;
 
 /** The warnings of all agents, and the agents about which nothing is known. */
@@ -53,7 +53,7 @@ export function OwnWarnings({ showsNone }: { showsNone?: boolean }) {
   return <WarningCard groups={groups}>{data.length === 0 && <Remark health="ok">{t.noWarnings}</Remark>}</WarningCard>;
 }
 
-function WarningCard(props: { groups: readonly WarningGroup[]; namesNodes?: boolean; children: ComponentChildren }) {
+function WarningCard(props: { groups: readonly GroupedWarning[]; namesNodes?: boolean; children: ComponentChildren }) {
   const { groups, namesNodes = false, children } = props;
   const further = groups.slice(groupsMax).map(({ code }) => code);
   return (
@@ -71,7 +71,7 @@ function WarningCard(props: { groups: readonly WarningGroup[]; namesNodes?: bool
   );
 }
 
-function GroupItem({ group, namesNodes }: { group: WarningGroup; namesNodes: boolean }) {
+function GroupItem({ group, namesNodes }: { group: GroupedWarning; namesNodes: boolean }) {
   const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
   return (
     <li>

@@ -1,12 +1,12 @@
 /** The warnings of all agents, and the nodes whose health data they make out of date. */
-import { groupWarnings, type MemberWarnings, type WarningGroup } from "../../rules/warnings.ts";
+import { type GroupedWarning, groupWarnings, type MemberWarnings } from "../../rules/warnings.ts";
 import { useLive } from "../base/live.ts";
 import { isLocalDatacenter } from "../base/router.ts";
 import type { Health } from "../parts/parts.ts";
 import type { CatalogItem } from "./model.ts";
 
 export interface AgentWarnings extends MemberWarnings {
-  readonly groups: readonly WarningGroup[];
+  readonly groups: readonly GroupedWarning[];
   /** The reason, by the name of the node. */
   readonly outOfDate: ReadonlyMap<string, string>;
 }
