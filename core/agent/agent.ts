@@ -43,7 +43,7 @@ import { CacheBudget } from "../limits/cache-budget.ts";
 import { checkTypes } from "../plugin/check-types.ts";
 import { createHooks, type Hooks } from "../plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../plugin/host.ts";
-import { addressSources, auditSinks, type ExtensionPoint, gaugeEmitters, metricSinks } from "../plugin/plugin.ts";
+import { addressSources, auditListeners, type ExtensionPoint, gaugeEmitters, metricSinks } from "../plugin/plugin.ts";
 import { memberCallHandlers } from "../plugin/server.ts";
 import { pauseAwareClock } from "../ports/clock.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
@@ -289,7 +289,7 @@ export class Agent implements AgentApi {
       // has.
       await this.setUpPlugins();
       this.#configureMetrics(this.#plugins.extensions(metricSinks));
-      this.requests.auditTo(this.#plugins.extensions(auditSinks));
+      this.requests.auditTo(this.#plugins.extensions(auditListeners));
       await this.#central?.load();
       await this.#registrations.loadAll();
       const { bootId } = this.#dependencies.runtime;

@@ -137,10 +137,10 @@ export const addressSources: ExtensionPoint<AutoJoinSourceFactory> = { name: "ad
 export const metricSinks: ExtensionPoint<MetricListener> = { name: "metric-sinks" };
 
 /** Records one event. Rejects if it drops the event, and never throws. */
-export type AuditSink = (event: AuditEvent) => Promise<void>;
+export type AuditListener = (event: AuditEvent) => Promise<void>;
 
-/** The agent calls each sink after every write and every denied request. */
-export const auditSinks: ExtensionPoint<AuditSink> = { name: "audit-sinks" };
+/** The agent calls each listener after every write and every denied request. */
+export const auditListeners: ExtensionPoint<AuditListener> = { name: "audit-listeners" };
 
 /** Adds a function that the agent calls once a second, to update gauges. It must not throw. */
 export const gaugeEmitters: ExtensionPoint<() => void> = { name: "gauge-emitters" };

@@ -1,5 +1,5 @@
 /** `addAuditSink`: passes the agent's writes and denied requests to a plugin. */
-import { auditSinks } from "../../../core/plugin/plugin.ts";
+import { auditListeners } from "../../../core/plugin/plugin.ts";
 import type { AuditEvent } from "../../../core/types/audit.ts";
 import { callback } from "../../../core/types/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
@@ -8,7 +8,7 @@ import type { PluginScope } from "../support/scope.ts";
 export function addAuditSink({ internals, status }: PluginScope, sink: (event: AuditEvent) => unknown): void {
   callback(sink, "addAuditSink: the sink");
 
-  internals.extend(auditSinks, async (event) => {
+  internals.extend(auditListeners, async (event) => {
     try {
       await sink(copyOf(event));
     } catch (error) {

@@ -3,7 +3,7 @@
  *
  *   HTTP         plugins/http/observer.ts ─┐   ┌─► counts.ts: the busiest callers
  *   RPC          rpc.ts ───────────────────┼───┼─► the log: slow requests
- *   gRPC         plugins/grpc/server.ts ───┘   └─► audit sinks: writes and denials
+ *   gRPC         plugins/grpc/server.ts ───┘   └─► audit listeners: writes and denials
  *
  * Counting uses the secret and the IP address as they arrive. identities.ts turns them into a token
  * and node names only for the few requests that are reported, and when the counts are read.
@@ -11,7 +11,7 @@
 import type { BusiestCallers, FinishedRequest, RequestsApi } from "../../api/requests.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
-import type { AuditSink } from "../../plugin/plugin.ts";
+import type { AuditListener } from "../../plugin/plugin.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { type Address, formatAddress } from "../../ports/net.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
@@ -49,8 +49,8 @@ export class RequestMonitor implements RequestsApi {
   readonly #counts: RequestCounts;
   readonly #slowLogLimit: RateLimit;
   #unloggedSlowRequests = 0;
-  #sinks: readonly AuditSink[] = [];
-  /** The events that a sink has not settled yet. Each sink limits its own queue. */
+  #listeners: readonly AuditListener[] = [];
+  /** The events that a listener has not settled yet. Each listener limits its own queue. */
   readonly #deliveries = new Set<Promise<void>>();
 
   constructor(options: RequestMonitorOptions) {
@@ -62,14 +62,14 @@ export class RequestMonitor implements RequestsApi {
   }
 
   /** Called when the plugins are set up, which is before the first request. */
-  auditTo(sinks: readonly AuditSink[]): void {
-    this.#sinks = sinks;
+  auditTo(listeners: readonly AuditListener[]): void {
+    this.#listeners = listeners;
     // An alert on the increase of a counter misses its first value.
-    if (sinks.length > 0) this.#countDropped(0);
+    if (listeners.length > 0) this.#countDropped(0);
   }
 
   beginWrite(secret: string | undefined): AuditDetails | undefined {
-    return this.#sinks.length === 0 ? undefined : new AuditDetails(this.#identities.tokenOf(secret));
+    return this.#listeners.length === 0 ? undefined : new AuditDetails(this.#identities.tokenOf(secret));
   }
 
   count(from: Address | undefined, secret: string | undefined, operation: string, now: Millis): void {
@@ -79,7 +79,7 @@ export class RequestMonitor implements RequestsApi {
   }
 
   needsReport(duration: Millis, isWriteOrDenied: boolean): boolean {
-    return duration >= slowRequestMin || (isWriteOrDenied && this.#sinks.length > 0);
+    return duration >= slowRequestMin || (isWriteOrDenied && this.#listeners.length > 0);
   }
 
   report(request: FinishedRequest): void {
@@ -87,7 +87,7 @@ export class RequestMonitor implements RequestsApi {
     if (duration >= slowRequestMin && !isBlocking) void this.#logSlow(request);
 
     const isAudited = audit?.isWrite === true || outcomeOf(request) === "denied";
-    if (!isAudited || this.#sinks.length === 0) return;
+    if (!isAudited || this.#listeners.length === 0) return;
     const delivery = this.#audit(request).then(() => void this.#deliveries.delete(delivery));
     this.#deliveries.add(delivery);
   }
@@ -115,7 +115,7 @@ export class RequestMonitor implements RequestsApi {
   }
 
   /**
-   * Waits until the sinks have settled all events so far. Rejects with `timeout` if one hangs,
+   * Waits until the listeners have settled all events so far. Rejects with `timeout` if one hangs,
    * because a process with a thread that is stuck in a write may not be able to exit normally.
    */
   async flushAudit(): Promise<void> {
@@ -168,7 +168,7 @@ export class RequestMonitor implements RequestsApi {
       status,
       errorCode: errorCodeOf(request),
     };
-    await Promise.all(this.#sinks.map((sink) => sink(event).catch(() => this.#countDropped(1))));
+    await Promise.all(this.#listeners.map((listener) => listener(event).catch(() => this.#countDropped(1))));
   }
 
   #tokenOf({ audit, secret }: FinishedRequest): Promise<AuditToken | undefined> {
