@@ -531,6 +531,7 @@ export class Agent implements AgentApi {
       logger: this.#logger,
       metrics: runtime.metrics,
       hasAcls: config.acl.isEnabled,
+      tokens: this.tokens,
       acl: () => this.acl,
       members: () => [...this.cluster.members("lan"), ...(config.server ? remoteServers() : [])],
     });

@@ -19,6 +19,11 @@ export interface AuditEvent {
   readonly userAgent: string | undefined;
   /** Undefined if ACLs are off, or if the token is invalid or could not be checked. */
   readonly token: AuditToken | undefined;
+  /**
+   * True if ACLs are on and anybody could have sent the request: it has no token, the anonymous
+   * one, or this agent's `acl.tokens.default`.
+   */
+  readonly isAnonymous: boolean;
   /** The HTTP method, such as "PUT", or the RPC method, such as "KVS.Apply". */
   readonly operation: string;
   /** The decoded path of an HTTP request. Parts that may be secret are replaced by "<hidden>". */
@@ -55,10 +60,13 @@ export interface AuditTarget {
   readonly node?: string;
 }
 
+/** Resolves with undefined if ACLs are off, or if the token is invalid or not found in time. */
+export type TokenLookup = () => Promise<AuditToken | undefined>;
+
 /** Collects what only the handler of a write knows. It exists only while auditing is on. */
 export class AuditDetails {
   /** The lookup begins before the write, because the write may delete the token. */
-  readonly token: Promise<AuditToken | undefined>;
+  readonly waitForToken: TokenLookup;
   readonly targets: AuditTarget[] = [];
   /** A handler sets this to false if the request turns out to be a read. */
   isWrite = true;
@@ -67,8 +75,8 @@ export class AuditDetails {
   /** The cause of a failure, also of one that the handler reports in a successful response. */
   errorCode: string | undefined;
 
-  constructor(token: Promise<AuditToken | undefined>) {
-    this.token = token;
+  constructor(waitForToken: TokenLookup) {
+    this.waitForToken = waitForToken;
   }
 }
 

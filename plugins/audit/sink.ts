@@ -10,8 +10,6 @@ import { formatLine } from "./line.ts";
 export const refusalBurstCharacters = 4 * 1024 * 1024;
 const refusalCharactersPerSecond = 64 * 1024;
 
-const anonymousAccessorId = "00000000-0000-0000-0000-000000000002";
-
 export class FileSink {
   readonly #file: Pick<AuditFile, "append">;
   readonly #node: Pick<LocalNode, "name" | "datacenter">;
@@ -57,13 +55,12 @@ export class FileSink {
 }
 
 /** Other failures are not limited, because such a write may have taken effect. */
-function wasRefused({ outcome, token, status = 0 }: AuditEvent): boolean {
+function wasRefused({ outcome, token, isAnonymous, status = 0 }: AuditEvent): boolean {
   if (outcome !== "failure") return outcome === "denied";
-  const isAnonymous = token === undefined || token.accessorId === anonymousAccessorId;
-  return isAnonymous || (status >= 400 && status < 500);
+  return isAnonymous || token === undefined || (status >= 400 && status < 500);
 }
 
 /** Destroying a session that does not exist succeeds without any permission, as in Consul. */
-function isAnonymousSessionDestroy({ token, targets: [target] }: AuditEvent): boolean {
-  return token?.accessorId === anonymousAccessorId && target?.kind === "session" && target.action === "delete";
+function isAnonymousSessionDestroy({ isAnonymous, targets: [target] }: AuditEvent): boolean {
+  return isAnonymous && target?.kind === "session" && target.action === "delete";
 }

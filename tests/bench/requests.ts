@@ -7,7 +7,13 @@ import { VirtualClock } from "../support/virtual-clock.ts";
 const operations = ["KVS.Get", "Health.ServiceNodes", "Catalog.Register", "KVS.Apply"];
 
 function nanosecondsPerRequest(callers: number, perSecond: number): number {
-  const options = { clock: new VirtualClock(), logger: { log() {} }, metrics: noMetrics, hasAcls: true };
+  const options = {
+    clock: new VirtualClock(),
+    logger: { log() {} },
+    metrics: noMetrics,
+    hasAcls: true,
+    tokens: { get: () => "" },
+  };
   const monitor = new RequestMonitor({ ...options, acl: () => disabledAclApi, members: () => [] });
   const addresses = Array.from({ length: callers }, (_, at) => ({ host: `10.0.${at >> 8}.${at & 255}`, port: 1 }));
   const headers = addresses.map(() => `X-Consul-Token: ${crypto.randomUUID()}`);

@@ -345,6 +345,26 @@ describe("the life cycle of the audit log", () => {
 });
 
 describe("addAuditSink", () => {
+  it("an audit event is anonymous if the request has no token or the default token, which anybody can read", async () => {
+    const events: AuditEvent[] = [];
+    const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };
+    const agent = await createAgent({ plugins: [collector], config: aclConfig });
+    const { SecretID, AccessorID } = await send(agent, "PUT /v1/acl/token", {});
+    await agent.api.tokens.set("default", SecretID);
+    const stolen = (await send(agent, "GET /v1/acl/token/self", undefined, "")).SecretID;
+
+    const secrets = { none: "", default: stolen, anonymous: "anonymous", own: managementSecret };
+    for (const [key, secret] of Object.entries(secrets)) await send(agent, `PUT /v1/kv/${key}`, "", secret);
+    await agent.stop();
+
+    const eventOf = (key: string) => events.find(({ path }) => path === `/v1/kv/${key}`);
+    assert.deepEqual(
+      Object.keys(secrets).map((key) => eventOf(key)?.isAnonymous),
+      [true, true, true, false],
+    );
+    assert.equal(eventOf("none")?.token?.accessorId, AccessorID);
+  });
+
   it("a request that succeeds without a permission because it writes nothing is not audited", async () => {
     const events: AuditEvent[] = [];
     const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };

@@ -3,21 +3,32 @@
  * that a caller says about itself is used, because it could name somebody else.
  */
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
-import type { AclApi } from "../../api/acl.ts";
+import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
 import type { Member } from "../../api/cluster.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { AuditToken } from "../../types/audit.ts";
+import { CancelSource } from "../../time/cancel-source.ts";
+import { withTimeout } from "../../time/with-timeout.ts";
+import type { AuditToken, TokenLookup } from "../../types/audit.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import type { Millis } from "../../types/ids.ts";
+import { isSameSecret } from "../acl/secret-map.ts";
 
 /** Beyond so many lookups in progress, a token that is not cached stays unidentified. */
 const lookupsMax = 16_384;
+/**
+ * Reports matter most when the servers are too busy to look a token up. This is shorter than a
+ * stopping agent's wait for its audit events, so that they are still written.
+ */
+const lookupWaitMax: Millis = 2000;
 /** Building the index of thousands of members for each request would be too slow. */
 const indexAgeMax: Millis = 1000;
 /** Several agents can share an address, but rarely do outside of tests. */
 const nodesPerAddressMax = 8;
 
 export interface CallerIdentitiesOptions {
-  readonly clock: Pick<Clock, "monotonic">;
+  readonly clock: Pick<Clock, "monotonic" | "after">;
+  readonly hasAcls: boolean;
+  readonly tokens: Pick<AgentTokensApi, "get">;
   readonly acl: () => Pick<AclApi, "resolve" | "resolveNow">;
   /** The members of the LAN pool, and the servers of other datacenters. */
   readonly members: () => readonly Pick<Member, "name" | "address" | "status">[];
@@ -33,16 +44,29 @@ export class CallerIdentities {
     this.#options = options;
   }
 
-  /** Resolves with undefined if ACLs are off, or if the secret is invalid or cannot be checked. */
-  async tokenOf(secret: string | undefined): Promise<AuditToken | undefined> {
-    const caller = this.#options.acl().resolveNow(secret) ?? (await this.#lookUp(secret));
-    if (caller === undefined || caller.accessor === "") return undefined;
+  /** Starts the lookup at once. The returned function waits for it, for a limited time. */
+  beginLookup(secret: string | undefined): TokenLookup {
+    const cached = this.#options.acl().resolveNow(secret);
+    if (cached !== undefined) return () => Promise.resolve(auditTokenOf(cached, secret));
 
-    const token = caller.grants?.token;
-    // With `down_policy = "allow"`, the anonymous caller stands in for a token that is unchecked.
-    const isStandIn = token === undefined && caller.accessor === anonymousToken.accessor;
-    if (isStandIn && secret && secret !== anonymousToken.secret) return undefined;
-    return { accessorId: caller.accessor, description: token?.description ?? "", createTime: token?.created };
+    const cancel = new CancelSource();
+    const lookup = this.#lookUp(secret, cancel);
+    return async () => {
+      const caller = await withTimeout(this.#options.clock, lookupWaitMax, lookup).catch(() => undefined);
+      cancel.abort();
+      return caller && auditTokenOf(caller, secret);
+    };
+  }
+
+  tokenOf(secret: string | undefined): Promise<AuditToken | undefined> {
+    return this.beginLookup(secret)();
+  }
+
+  /** A caller without a token can read the default token's secret at /v1/acl/token/self. */
+  isAnonymous(secret: string | undefined): boolean {
+    const { hasAcls, tokens } = this.#options;
+    if (!hasAcls) return false;
+    return !secret || secret === anonymousToken.secret || isSameSecret(secret, tokens.get("default"));
   }
 
   nodesAt(address: string): readonly string[] {
@@ -54,11 +78,11 @@ export class CallerIdentities {
     return this.#nodesByAddress.get(address) ?? [];
   }
 
-  async #lookUp(secret: string | undefined): Promise<Caller | undefined> {
+  async #lookUp(secret: string | undefined, cancel: Cancel): Promise<Caller | undefined> {
     if (this.#lookups >= lookupsMax) return undefined;
     this.#lookups++;
     try {
-      return await this.#options.acl().resolve(secret);
+      return await this.#options.acl().resolve(secret, cancel);
     } catch {
       return undefined;
     } finally {
@@ -76,4 +100,14 @@ export class CallerIdentities {
     }
     return index;
   }
+}
+
+function auditTokenOf({ accessor, grants }: Caller, secret: string | undefined): AuditToken | undefined {
+  if (accessor === "") return undefined;
+
+  const token = grants?.token;
+  // With `down_policy = "allow"`, the anonymous caller stands in for a token that is unchecked.
+  const isStandIn = token === undefined && accessor === anonymousToken.accessor;
+  if (isStandIn && secret && secret !== anonymousToken.secret) return undefined;
+  return { accessorId: accessor, description: token?.description ?? "", createTime: token?.created };
 }

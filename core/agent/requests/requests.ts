@@ -28,8 +28,6 @@ const slowLogBurst = 5;
 const slowLogLinesPerSecond = 0.1;
 
 const busiestRowsMax = 20;
-/** The counts matter most when the servers are too busy to look a token up. */
-const busiestLookupTimeout: Millis = 2000;
 const auditFlushTimeout: Millis = 3000;
 
 /** Callers choose the length of names, and the number of checks in a registration. */
@@ -40,7 +38,6 @@ export interface RequestMonitorOptions extends CallerIdentitiesOptions {
   readonly clock: Clock;
   readonly logger: Pick<Logger, "log">;
   readonly metrics: Metrics;
-  readonly hasAcls: boolean;
 }
 
 export class RequestMonitor implements RequestsApi {
@@ -69,7 +66,7 @@ export class RequestMonitor implements RequestsApi {
   }
 
   beginWrite(secret: string | undefined): AuditDetails | undefined {
-    return this.#listeners.length === 0 ? undefined : new AuditDetails(this.#identities.tokenOf(secret));
+    return this.#listeners.length === 0 ? undefined : new AuditDetails(this.#identities.beginLookup(secret));
   }
 
   count(from: Address | undefined, secret: string | undefined, operation: string, now: Millis): void {
@@ -99,7 +96,7 @@ export class RequestMonitor implements RequestsApi {
     // The default token is counted under two keys, and invalid tokens under many.
     const byAccessor = new Map<string | undefined, { token: AuditToken | undefined; requests: number }>();
     const lookups = secrets.map(async ([secret, count]) => {
-      const token = await withTimeout(clock, busiestLookupTimeout, this.#identities.tokenOf(secret)).catch(() => undefined);
+      const token = await this.#identities.tokenOf(secret);
       const earlier = byAccessor.get(token?.accessorId)?.requests ?? 0;
       byAccessor.set(token?.accessorId, { token, requests: earlier + count });
     });
@@ -159,6 +156,7 @@ export class RequestMonitor implements RequestsApi {
       remoteAddress: remoteAddressOf(from),
       remoteNodes: this.#identities.nodesAt(sourceOf(from)),
       userAgent: userAgent && cut(userAgent),
+      isAnonymous: this.#identities.isAnonymous(request.secret),
       token: await this.#tokenOf(request),
       operation: cut(operation),
       path: path && cut(path),
@@ -172,7 +170,7 @@ export class RequestMonitor implements RequestsApi {
   }
 
   #tokenOf({ audit, secret }: FinishedRequest): Promise<AuditToken | undefined> {
-    return audit?.token ?? this.#identities.tokenOf(secret);
+    return audit?.waitForToken() ?? this.#identities.tokenOf(secret);
   }
 
   #countDropped(events: number): void {

@@ -7,6 +7,7 @@ import { Fields } from "../../../core/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import type { AuditEvent } from "../../../core/types/audit.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -16,15 +17,18 @@ function setUp() {
   const clock = new VirtualClock();
   const lines: Record<string, unknown>[] = [];
   let lookups = 0;
+  const hangingLookups: (Cancel | undefined)[] = [];
   const monitor = new RequestMonitor({
     clock,
     logger: { log: (_level, message, fields) => void lines.push({ message, ...fields }) },
     metrics: noMetrics,
     hasAcls: true,
+    tokens: { get: () => "" },
     acl: () => ({
       resolveNow: () => undefined,
-      async resolve(secret) {
+      async resolve(secret, cancel) {
         lookups++;
+        if (secret === "hanging") await new Promise(() => hangingLookups.push(cancel));
         if (!secret?.startsWith("secret-")) throw new Error("ACL not found");
         return { ...(await disabledAclApi.resolve(secret)), accessor: secret.replace("secret", "accessor") };
       },
@@ -45,7 +49,7 @@ function setUp() {
       errorCode: undefined,
       ...fields,
     });
-  return { clock, lines, monitor, report, lookups: () => lookups };
+  return { clock, lines, monitor, report, hangingLookups, lookups: () => lookups };
 }
 
 describe("slow requests", () => {
@@ -154,6 +158,25 @@ describe("audit events", () => {
     await monitor.flushAudit();
     const targets = events[0]?.targets ?? [];
     assert.deepEqual([targets.length, targets[0]?.name.length, targets[256]?.name], [257, 1025, "44 more"]);
+  });
+
+  it("a token lookup is cancelled 2 s after its request has finished, and the audit event has no token", async () => {
+    const { clock, monitor, report, hangingLookups } = setUp();
+    const events: AuditEvent[] = [];
+    monitor.auditTo([async (event) => void events.push(event)]);
+    const audit = monitor.beginWrite("hanging");
+    await clock.advance(10_000);
+    report({ audit, secret: "hanging" });
+    report({ errorCode: "permission-denied", secret: "hanging" });
+    const state = () => [events.map(({ token }) => token), hangingLookups.map((cancel) => cancel?.aborted)];
+
+    await clock.advance(1999);
+    assert.deepEqual(state(), [[], [false, false]]);
+    await clock.advance(1);
+    assert.deepEqual(state(), [
+      [undefined, undefined],
+      [true, true],
+    ]);
   });
 
   it("a stopping agent waits 3 s for a sink that hangs, and then fails with a timeout", async () => {

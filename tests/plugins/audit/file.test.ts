@@ -89,6 +89,7 @@ describe("the lines of an audit sink", () => {
     remoteNodes: [],
     userAgent: undefined,
     token: undefined,
+    isAnonymous: false,
     operation: "PUT",
     path: "/v1/kv/a",
     datacenter: undefined,
@@ -144,6 +145,7 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded({ outcome: "failure", status: 400, token }), false);
     assert.equal(await isRecorded({ outcome: "failure", status: 500 }), false);
     assert.equal(await isRecorded({ outcome: "failure", status: 500, token }), true);
+    assert.equal(await isRecorded({ outcome: "failure", status: 500, token, isAnonymous: true }), false);
     assert.equal(await isRecorded(), true);
     world.now += 1000;
     assert.equal(await isRecorded(denied), true);
@@ -151,13 +153,14 @@ describe("the lines of an audit sink", () => {
 
   it("a flood of anonymous requests to destroy sessions is rate limited in the audit log, although they succeed", async () => {
     const { isRecorded } = setUpSink();
-    const anonymous = { accessorId: "00000000-0000-0000-0000-000000000002", description: "", createTime: 1 };
+    const token = { accessorId: "a", description: "", createTime: 1 };
+    const anonymous = { token, isAnonymous: true };
     const targets = [{ kind: "session", name: "unknown", action: "delete" }];
-    assert.equal(await isRecorded({ token: anonymous, targets, userAgent: "x".repeat(refusalBurstCharacters) }), true);
+    assert.equal(await isRecorded({ ...anonymous, targets, userAgent: "x".repeat(refusalBurstCharacters) }), true);
 
-    assert.equal(await isRecorded({ token: anonymous, targets }), false);
-    assert.equal(await isRecorded({ token: { ...anonymous, accessorId: "a" }, targets }), true);
+    assert.equal(await isRecorded({ ...anonymous, targets }), false);
+    assert.equal(await isRecorded({ token, targets }), true);
     assert.equal(await isRecorded({ token: undefined, targets }), true);
-    assert.equal(await isRecorded({ token: anonymous, targets: [{ kind: "key", name: "a", action: "delete" }] }), true);
+    assert.equal(await isRecorded({ ...anonymous, targets: [{ kind: "key", name: "a", action: "delete" }] }), true);
   });
 });

@@ -114,6 +114,7 @@ export async function createAgentUnderTest(hcl = "", extensions: readonly Route[
       logger,
       metrics: silentMetrics,
       hasAcls: false,
+      tokens,
       acl: () => disabledAclApi,
       members: () => [],
     }),
