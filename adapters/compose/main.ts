@@ -75,6 +75,10 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
       const without = (await import("./left-out.ts")).parseWithout(request.without, "-without");
       return (await import("./build/build.ts")).buildExecutable({ ...request, without });
     },
+    formatJsonError(module, message) {
+      runtime.logger.setJson(true);
+      return runtime.logger.line("error", module, message);
+    },
     async runAgent({ flags }) {
       const { plugins, without } = await program();
       const [{ runAgent }, { loadBuiltInPlugins }] = await Promise.all([import("./run-agent.ts"), import("./presets.ts")]);

@@ -13,6 +13,7 @@
  * This file and the command table must not import the agent, the HTTP server or a library, so that
  * each command loads only what it needs.
  */
+import { parseBool } from "../../core/go/numbers.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
 import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";
@@ -207,10 +208,16 @@ async function runEntry(context: DispatchContext, entry: Entry, args: readonly s
 }
 
 async function runCommand(context: CliContext, entry: Entry, command: LoadedCommand, args: readonly string[]): Promise<number> {
+  const { logModule } = command;
+  const { formatJsonError } = context;
+  const isJson = logModule !== undefined && formatJsonError !== undefined && asksForJsonLog(args);
+  const printFailure = (message: string): void =>
+    printError(context, isJson ? formatJsonError(logModule, message.replace(/^==> /, "")) : message);
+
   const parsed = parseFlags(command.flags, args, command.flagsAnywhere);
   if (parsed.kind !== "parsed") {
-    if (parsed.kind === "invalid") printError(context, explainFlagError(entry, command.flags, parsed.message));
-    context.host.stderr(usageLine(entry, command));
+    if (parsed.kind === "invalid") printFailure(explainFlagError(entry, command.flags, parsed.message));
+    if (!isJson) context.host.stderr(usageLine(entry, command));
     return 1;
   }
   const { values, given, occurrences, positional } = parsed;
@@ -218,9 +225,17 @@ async function runCommand(context: CliContext, entry: Entry, command: LoadedComm
   try {
     return await command.run(call);
   } catch (error) {
-    printError(context, messageOf(error));
+    printFailure(messageOf(error));
     return error instanceof CommandError ? error.exitCode : 1;
   }
+}
+
+/** Looks at the words themselves, because parsing stops at a mistake before the flag. */
+function asksForJsonLog(args: readonly string[]): boolean {
+  const flag = args.findLast((word) => /^--?log-json(=|$)/.test(word));
+  if (flag === undefined) return false;
+  const parsed = parseBool(flag.split("=")[1] ?? "true");
+  return "value" in parsed && parsed.value;
 }
 
 function unknown(context: DispatchContext, path: string, word: string): void {

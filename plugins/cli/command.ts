@@ -15,6 +15,8 @@ export interface Command<Definitions extends Flags> {
   readonly flags: Definitions;
   /** Flags may also follow the arguments. None of Consul's own commands allows that. */
   readonly flagsAnywhere?: boolean;
+  /** Set if the command prints a log. With -log-json, its errors are lines of this module. */
+  readonly logModule?: string;
   /**
    * Runs the command and resolves with the exit code. Rejects with {@link CommandError} for a
    * failure whose text should be printed.
@@ -45,6 +47,7 @@ export interface LoadedCommand {
   readonly examples: readonly Example[];
   readonly flags: Flags;
   readonly flagsAnywhere?: boolean;
+  readonly logModule?: string;
   readonly run: (call: Call<Flags>) => Promise<number>;
 }
 

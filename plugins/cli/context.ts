@@ -56,6 +56,8 @@ export interface CliContext {
    * `config-invalid` before anything starts if the configuration is invalid.
    */
   readonly runAgent: (invocation: AgentInvocation) => Promise<number>;
+  /** Formats an error as a JSON line of the log. Without it, errors are always plain text. */
+  readonly formatJsonError?: (module: string, message: string) => string;
   /** Loads the providers for `consul discover` and `consul join`. Undefined if there are none. */
   readonly discovery?: (plugins: readonly PluginEntry[]) => Promise<AutoJoinProviders | undefined>;
   /** The plugins of `consul agent`. Some have a section of the configuration. */

@@ -107,6 +107,10 @@ describe("the output with -log-json", () => {
   const failures: readonly (readonly [what: string, args: () => readonly string[], message: RegExp])[] = [
     ["a file that cannot be parsed", () => ["agent", "-log-json", `-config-file=${fileWith("a.hcl", "{")}`], /failed to parse/],
     ["an invalid value beside log_json", () => ["agent", `-config-file=${fileWith("a.hcl", "log_json = true")}`], /data_dir/],
+    ["an unknown flag", () => ["agent", "-sever", "-log-json"], /^flag provided but not defined: -sever\nDid you mean -server/],
+    ["an invalid value of a flag", () => ["agent", "--log-json=true", "-http-port=x"], /^invalid value "x" for flag/],
+    ["an extra argument", () => ["agent", "-log-json", "extra"], /^Unexpected extra arguments/],
+    ["an unknown flag of the proxy", () => ["connect", "proxy", "-log-json", "-zzz"], /^flag provided but not defined/],
     ["a port that cannot be bound", () => ["agent", "-dev", "-log-json", "-bind=192.0.2.1"], /Error starting agent/],
     [
       "a proxy with invalid flags",
@@ -120,6 +124,11 @@ describe("the output with -log-json", () => {
       assert.match(jsonMessages(stdout + stderr), message);
       assert.equal(code, 1);
     });
+
+  it("an error in the agent's command line is plain text if the last -log-json is false", async () => {
+    const { stderr } = await run(consulPath, ["agent", "-log-json", "-log-json=false", "-zzz"]);
+    assert.match(stderr, /^flag provided but not defined: -zzz\n.*Usage/s);
+  });
 
   it("with -log-json, the stack of an uncaught error is one JSON line, and the exit code is 1", async () => {
     const crash = fileWith("crash.mjs", 'process.on("SIGWINCH", () => setTimeout(() => { throw new Error("crashed"); }));');

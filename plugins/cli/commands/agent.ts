@@ -27,6 +27,7 @@ Exits with 0 after a graceful leave and with 1 otherwise.`,
     { purpose: "Run a client with its configuration in files", line: "consul agent -config-dir=/etc/consul.d" },
   ],
   flags,
+  logModule: "agent",
   run,
 });
 

@@ -44,6 +44,7 @@ Its token needs service:write for its own service, and service:read and node:rea
     { purpose: "Offer a program as db", line: "consul connect proxy -service db -service-addr :5432 -listen :8443 -register" },
   ],
   flags,
+  logModule: "proxy",
   run,
 });
 

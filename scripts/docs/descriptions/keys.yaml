@@ -394,8 +394,8 @@ Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
   log_json: Changes the format of the log to one JSON object per line. This includes the banner, errors
-    during the start, and what plugins print with `console.log`. Only the flag can apply to a configuration file that cannot be
-    parsed. Complaints about the command line or the environment remain plain text.
+    during the start, and what plugins print with `console.log`. Only the flag can apply to a mistake in the command line,
+    or to a configuration file that cannot be parsed. The error for an argument or variable that is not UTF-8 remains plain text.
   log_file: Also writes the log to files. The value is a directory, or a path from which the names of
     the files are made.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
