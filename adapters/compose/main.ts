@@ -64,6 +64,7 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
       const { loadCertificates } = await import("../../core/tls/files.ts");
       await loadCertificates(runtime, config.tls, config);
     },
+    checkAuditPaths: async ({ audit }) => (await import("./validate-audit.ts")).validateAuditPaths(audit),
     checkPlugins: async (config) => (await import("./validate-plugins.ts")).validatePlugins(config, runtime, await program()),
     pluginCommands: async (modules, warn) =>
       (await import("./plugin-commands.ts")).loadPluginCommands(runtime, await program(), modules, warn),

@@ -159,6 +159,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
   reportUnsupported(given, warnings);
+  warnAboutRatesWithoutMode(config, given, warnings);
   // A replica may share its configuration with the voters, and waits for them in any case.
   if (config.readReplica) return { ...config, bootstrapExpect: 0, warnings };
   // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.
@@ -202,6 +203,14 @@ async function readSources(sources: ConfigSources, host: ConfigHost) {
     }
   }
   return { files, skipped };
+}
+
+/** An explicit `mode = "disabled"` is the usual way to switch the limits off for a while. */
+function warnAboutRatesWithoutMode({ limits }: AgentConfig, given: Settings, warnings: string[]): void {
+  const { readRate, writeRate } = limits.requestLimits;
+  const hasRate = Number.isFinite(readRate) || Number.isFinite(writeRate);
+  if (hasRate && !given.get("limits.request_limits.mode"))
+    warnings.push('limits.request_limits: the rates have no effect without mode. Set it to "enforcing" or "permissive"');
 }
 
 /** Leaves out the certificates and keys in use, or the warning would suggest that TLS is off. */

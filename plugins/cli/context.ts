@@ -64,6 +64,8 @@ export interface CliContext {
   readonly builtInPlugins?: () => Promise<readonly AnyPlugin[]>;
   /** Loads the certificates and keys that a configuration names. Rejects with `config-invalid`. */
   readonly checkCertificates?: (config: AgentConfig) => Promise<void>;
+  /** Rejects if this user cannot write the file of an audit sink. */
+  readonly checkAuditPaths?: (config: AgentConfig) => Promise<void>;
   /** Imports the plugins of a configuration and sets them up. Rejects with `config-invalid`. */
   readonly checkPlugins?: (config: AgentConfig) => Promise<void>;
   /** The names of the user's plugins that are a part of this program. Absent if there are none. */

@@ -1,5 +1,5 @@
 /** `consul validate` and the files that a configuration names. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -57,6 +57,23 @@ describe("consul validate", () => {
     const data_dir = temporaryFolder();
     mkdirSync(join(data_dir, "raft"));
     assert.equal((await validate({ data_dir, restore: missing })).code, 0);
+  });
+
+  const auditTo = (path: string, more = {}) => ({ audit: { enabled: true, sink: { main: { path, ...more } } } });
+
+  it("`consul validate` fails for an audit path that cannot be written, unless it has -skip-files", async () => {
+    const belowFile = auditTo(join(files.ca_file, "logs", "audit.json"));
+    const { code, stderr } = await validate(belowFile);
+    assert.match(stderr, /the audit sink "main" cannot write .*audit\.json: .* is not a directory\n.*-skip-files/);
+    assert.equal(code, 1);
+    assert.match((await validate(auditTo(folder))).stderr, /cannot write .*: it is a directory/);
+    assert.equal((await validate(belowFile, "-skip-files")).code, 0);
+  });
+
+  it("`consul validate` accepts an audit path that the agent can create, and creates nothing", async () => {
+    assert.equal((await validate(auditTo(join(missing, "logs", "audit.json")))).code, 0);
+    assert.equal(existsSync(missing), false);
+    assert.equal((await validate(auditTo(folder, { rotate_bytes: 1000 }))).code, 0);
   });
 
   it("`consul validate` warns of missing directories for the log, the PID file, a socket and the UI", async () => {

@@ -8,6 +8,7 @@ import { switchFlag, textFlag } from "../flags.ts";
 import { checkInputFiles, missingDirectoryWarnings } from "../validate-files.ts";
 
 const missingFileAdvice = "If the agent runs on another machine or as another user, add -skip-files to check only the settings.";
+const dataDirAdvice = `This command does not see the agent's -data-dir. Add a file with a line such as: data_dir = "/var/lib/consul"`;
 
 export const command = defineCommand({
   usage: "consul validate [options] FILE_OR_DIRECTORY...",
@@ -16,8 +17,8 @@ Checks configuration files together, as one agent would read them: their syntax,
 its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
 checked. Files that only hold services or checks need the others beside them.
 
-It also loads the certificates and keys that the configuration names, and looks for the snapshot of restore, so run it as the
-agent's user and in its working directory. On a machine that lacks these files, as in CI, add -skip-files. A missing directory
+It also loads the certificates and keys that the configuration names, looks for the snapshot of restore, and checks that
+the audit log can be written, so run it as the agent's user and in its working directory. On a machine that lacks these files, as in CI, add -skip-files. A missing directory
 for the log, the PID file, a socket or the UI is a warning.
 
 Plugins from files and packages are checked only with -load-plugins, because that runs their code as you. Plugins that are compiled in are always checked. They are set up, but not started.`,
@@ -45,18 +46,23 @@ Plugins from files and packages are checked only with -load-plugins, because tha
     if (context.checkFeatures !== undefined) await orFail("Config validation failed", context.checkFeatures(sources));
     const config = await orFail(
       "Config validation failed",
-      loadConfig(sources, context.host).then((config) => {
-        checkBootstrapEntries(config.bootstrapEntries);
-        for (const { name, config: own } of builtIn) own?.schema.parse(config.sections[own.key ?? name]);
-        return config;
-      }),
+      loadConfig(sources, context.host)
+        .catch(withDataDirAdvice)
+        .then((config) => {
+          checkBootstrapEntries(config.bootstrapEntries);
+          for (const { name, config: own } of builtIn) own?.schema.parse(config.sections[own.key ?? name]);
+          return config;
+        }),
     );
     const { plugins } = config;
     const warnings = [...config.warnings];
     if (!flags["skip-files"]) {
-      await checkInputFiles(config, context).catch((error: unknown) => {
+      try {
+        await checkInputFiles(config, context);
+        await context.checkAuditPaths?.(config);
+      } catch (error) {
         throw new CommandError(`Config validation failed: ${messageOf(error)}\n${missingFileAdvice}`);
-      });
+      }
       warnings.push(...(await missingDirectoryWarnings(config, context)));
     }
     // The plugins that are compiled into this program are as trusted as the program itself.
@@ -74,3 +80,9 @@ Plugins from files and packages are checked only with -load-plugins, because tha
     return 0;
   },
 });
+
+/** The files of `consul tls init` leave the data directory to a flag, or to the package's file. */
+function withDataDirAdvice(error: unknown): never {
+  const message = messageOf(error);
+  throw message === "data_dir cannot be empty" ? new Error(`${message}\n${dataDirAdvice}`) : error;
+}
