@@ -30,6 +30,7 @@ import {
 } from "../endpoints/wire/records.ts";
 import { decodeStructList, optionalStructField, strictUtf8Field, structsField } from "../endpoints/wire/values.ts";
 import { goQuote } from "../go/text.ts";
+import { escapePath } from "../go/url.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
 import { AgentError, rejected } from "../types/errors.ts";
@@ -58,6 +59,8 @@ const summaryBytesMax = 256 * 1024 * 1024;
 /** Further kinds of records that are left behind are counted together. */
 const namesMax = 64;
 const nameBytesMax = 256;
+const binaryKeysShownMax = 5;
+const binaryKeys = "keys that are not UTF-8";
 
 const aclTables = new Map(Object.entries(aclRecordType).map(([table, type]) => [type, table as AclTable]));
 const caTypes: ReadonlySet<number> = new Set([recordType.caRoot, recordType.caKey, recordType.caConfiguration]);
@@ -93,6 +96,8 @@ export interface StateSummary {
   readonly firstRows: readonly Row[];
   /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
   readonly dropped: ReadonlyMap<string, number>;
+  /** The first few keys that are not UTF-8, escaped as in a URL. */
+  readonly firstBinaryKeys: readonly string[];
   /** How many services have a virtual IP. Consul gives one to every service in the mesh. */
   readonly virtualIps: number;
   /** Whether it has a type of record that is written only for Consul 1.9 and later. */
@@ -122,9 +127,11 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
     const counted = dropped.has(name) || dropped.size < namesMax ? name : "other records";
     dropped.set(counted, (dropped.get(counted) ?? 0) + 1);
   };
+  const firstBinaryKeys: string[] = [];
   const examine = (type: number, value: Value): true => {
     const { rows = [], lost } = translate(type, value);
     if (lost !== undefined) leave(lost);
+    if (lost === binaryKeys && firstBinaryKeys.length < binaryKeysShownMax) firstBinaryKeys.push(escapedKey(new Fields(value)));
     if (type === virtualIpType) virtualIps++;
     hasSystemMetadata ||= type === recordType.systemMetadata;
     if (caTypes.has(type)) authority.add(type, keep(value));
@@ -147,7 +154,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   while (await reader.next(examine));
   const ca = caOf(authority);
   if (ca === "foreign") leave("certificate authorities of another provider or key type");
-  const summary = { lastIndex, kvIndex, indexes, firstRows, dropped, virtualIps, hasSystemMetadata };
+  const summary = { lastIndex, kvIndex, indexes, firstRows, dropped, firstBinaryKeys, virtualIps, hasSystemMetadata };
   return withDefaultCa(summary, ca === "foreign" ? undefined : ca);
 }
 
@@ -247,8 +254,17 @@ function hasTextKey(fields: Fields): boolean {
   return strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
 }
 
+/** A URL is the only way to name such a key, for example to delete it. */
+function escapedKey(fields: Fields): string {
+  const key = fields.bytes("Key") ?? emptyBytes;
+  const shown = [...key.subarray(0, nameBytesMax)].map((byte) =>
+    byte < 0x80 ? escapePath(String.fromCharCode(byte)) : `%${byte.toString(16).toUpperCase()}`,
+  );
+  return shown.join("") + (key.length > nameBytesMax ? "…" : "");
+}
+
 function keyRows(fields: Fields): TranslatedRecord {
-  if (!hasTextKey(fields)) return { lost: "keys that are not UTF-8" };
+  if (!hasTextKey(fields)) return { lost: binaryKeys };
   const { key, value, flags, lockIndex, session, createIndex, modifyIndex } = decodeKv(fields);
   const [time = 0, author = null] = fields.list(extensionField);
   const row = [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];

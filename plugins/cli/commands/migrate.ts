@@ -76,9 +76,10 @@ cannot be read.`,
     const self = await orFail(failed, api.getJson("/v1/agent/self"));
     const members = await orFail(failed, api.getJson("/v1/agent/members"));
     const federation = await orFail(failed, readFederation(api, self, call.flags.datacenter));
-    const { dropped = new Map(), virtualIps = 0 } = verified.summary ?? {};
+    const { dropped = new Map(), firstBinaryKeys = [], virtualIps = 0 } = verified.summary ?? {};
     const capacity = checkCapacity(context, requirementsOf(size));
-    const { lines, movesWhole } = report({ inventory, dropped, virtualIps, restoreError, self, members, federation, capacity });
+    const findings = { inventory, dropped, firstBinaryKeys, virtualIps, restoreError, self, members, federation, capacity };
+    const { lines, movesWhole } = report(findings);
     printLine(context, lines.join("\n"));
     return movesWhole ? 0 : 2;
   },

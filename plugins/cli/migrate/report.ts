@@ -63,6 +63,7 @@ export class SnapshotInventory {
 interface Findings {
   readonly inventory: SnapshotInventory;
   readonly dropped: ReadonlyMap<string, number>;
+  readonly firstBinaryKeys: readonly string[];
   readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */
   readonly restoreError: string | undefined;
@@ -74,7 +75,7 @@ interface Findings {
 }
 
 export function report(findings: Findings): { readonly lines: readonly string[]; readonly movesWhole: boolean } {
-  const { inventory, dropped, restoreError, federation, capacity } = findings;
+  const { inventory, dropped, firstBinaryKeys, restoreError, federation, capacity } = findings;
   const notChecked = [...federation.notChecked, ...unseenAgents(findings)];
   const moving = Object.entries(tableNames).flatMap(([table, name]) => {
     const count = inventory.counts.get(table);
@@ -101,6 +102,7 @@ export function report(findings: Findings): { readonly lines: readonly string[];
     ...section("Will move", moving),
     ...(restoreError === undefined ? section("Memory and disk", capacity.lines) : []),
     ...section("Will not move", [...staying, ...unsupported]),
+    ...(firstBinaryKeys.length === 0 ? [] : section("The first keys that are not UTF-8, escaped as in a URL", firstBinaryKeys)),
     ...section("Depends on Envoy", envoy.length === 0 ? [] : [...envoy, advice]),
     ...(federation.role === "secondary" || federation.others.length === 0
       ? []

@@ -107,6 +107,13 @@ describe("Consul snapshot import", () => {
       assert.deepEqual([...summary.dropped], [[name, 1]]);
     });
 
+  it("scanState names the first five keys that are not UTF-8, escaped as in a URL and cut after 256 bytes", async () => {
+    const keys = [Buffer.from("a/ %\x1b\xff", "latin1"), ...Array.from({ length: 5 }, () => Buffer.alloc(300, 0x80))];
+    const records = keys.flatMap((Key) => [Uint8Array.of(2), encode({ Key })]);
+    const { firstBinaryKeys } = await scanState(sourceFromBytes(concat([await captured(), ...records])));
+    assert.deepEqual(firstBinaryKeys, ["a/%20%25%1B%FF", ...Array(4).fill(`${"%80".repeat(256)}…`)]);
+  });
+
   it("Consul snapshot import skips a node from a cluster peer", async () => {
     assert.deepEqual(await translated(await extended(0, { Node: "far", PeerName: "other" })), await translated(await captured()));
   });
