@@ -85,9 +85,9 @@ export interface Role {
 /** Counts requests against `limits.request_limits`. The methods throw `rate-limited`. */
 export interface RequestAdmission {
   readonly limitsReads: boolean;
-  admitMethod(method: string): void;
-  admitQuery(kind: QueryKind): void;
-  admitCommand(kind: Command["kind"]): void;
+  admitMethod(method: string, source?: string): void;
+  admitQuery(kind: QueryKind, source?: string): void;
+  admitCommand(kind: Command["kind"], source?: string): void;
 }
 
 export interface RoleOptions {

@@ -89,7 +89,7 @@ export class AgentStore implements StoreApi {
     options: ReadOptions,
   ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }> {
     this.#take(query.kind === "session" ? this.#renewalLimit : this.#limit);
-    this.#requestLimiter?.admitQuery(query.kind);
+    this.#requestLimiter?.admitQuery(query.kind, options.source);
     return this.#store.read(query, this.#withToken(options));
   }
 
@@ -100,7 +100,7 @@ export class AgentStore implements StoreApi {
   ): Promise<CachedResult<Rendered>> {
     try {
       this.#take();
-      this.#requestLimiter?.admitQuery(request.query.kind);
+      this.#requestLimiter?.admitQuery(request.query.kind, blocking?.source ?? request.options.source);
       const options = this.#withToken(request.options);
       return this.#store.readShared(options === request.options ? request : { ...request, options }, blocking);
     } catch (error) {
@@ -119,7 +119,7 @@ export class AgentStore implements StoreApi {
       // The ACL layer and the RPC encoders read the command before it reaches a log.
       requireValidCommand(command);
       this.#take();
-      this.#requestLimiter?.admitCommand(command.kind);
+      this.#requestLimiter?.admitCommand(command.kind, options.source);
       const sent = this.#withToken(options);
       const written = command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
       return auditCommand(options, command, written);
@@ -139,7 +139,7 @@ export class AgentStore implements StoreApi {
 
   async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
     this.#take(this.#renewalLimit);
-    this.#requestLimiter?.admitMethod("Session.Renew");
+    this.#requestLimiter?.admitMethod("Session.Renew", options.source);
     return this.#store.renewSession(id, this.#withToken(options));
   }
 

@@ -36,6 +36,8 @@ export interface ReadOptions {
    * and uses the one in {@link BlockingOptions}.
    */
   readonly cancel?: Cancel;
+  /** @unstable The IP address of an HTTP caller, which a rate limit's warning names. */
+  readonly source?: string | undefined;
 }
 
 export interface WriteOptions {
@@ -44,6 +46,8 @@ export interface WriteOptions {
   readonly token?: string;
   /** As in {@link ReadOptions}. The write may be carried out anyway. */
   readonly cancel?: Cancel;
+  /** @unstable As in {@link ReadOptions}. */
+  readonly source?: string | undefined;
   /** @unstable `agent.store.write` adds the command's targets and outcome to it. */
   readonly audit?: AuditDetails | undefined;
 }
@@ -58,6 +62,8 @@ export interface BlockingOptions {
   readonly wait: Millis;
   /** When this is aborted, the waiting read ends at once and rejects with `cancelled`. */
   readonly cancel?: Cancel;
+  /** @unstable As in {@link ReadOptions}, for a read whose options several callers share. */
+  readonly source?: string | undefined;
 }
 
 export interface ReadMeta {

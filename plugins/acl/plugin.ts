@@ -56,7 +56,7 @@ function setUpServer({ agent, rpc, runtime, logger, hooks, extend }: InternalCon
 function withRequestLimits(admin: AclAdminApi, { requestLimiter }: ServerContext): AclAdminApi {
   return {
     async perform(request, where) {
-      if (requestLimiter.isEnabled) requestLimiter.admitMethod(aclCall(request, where?.token).method);
+      if (requestLimiter.isEnabled) requestLimiter.admitMethod(aclCall(request, where?.token).method, where?.source);
       return admin.perform(request, where);
     },
   };

@@ -13,12 +13,11 @@ import type { Compression } from "../../core/ports/compression.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { Logger, LogMonitor, Metrics } from "../../core/ports/telemetry.ts";
-import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
 import { errorReply, jsonBody } from "./reply.ts";
-import type { HttpReply, HttpRequest } from "./route.ts";
+import { type HttpReply, type HttpRequest, sourceOf } from "./route.ts";
 import {
   buildRenderedReply,
   createSharedReplyRead,
@@ -145,8 +144,8 @@ export async function serveShared<Kind extends QueryKind>(
 }
 
 /** Does not wait for a change, but `cancel` can end the read while it waits for a leader. */
-export function nonBlockingOptions({ cancel }: { readonly cancel: Cancel }): BlockingOptions {
-  return { minIndex: 0, wait: 0, cancel };
+export function nonBlockingOptions(request: Pick<HttpRequest, "cancel" | "from">): BlockingOptions {
+  return { minIndex: 0, wait: 0, cancel: request.cancel, source: sourceOf(request) };
 }
 
 interface Source {
@@ -166,9 +165,9 @@ function sharedRead<Kind extends QueryKind>(
 ): SharedReplyRead {
   const pretty = isPretty(request, context.agent);
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
-  // `cancel` and `token` are left out, because this read is kept for later requests. For the same
-  // reason, no closure here may refer to `options` or `request`.
-  const { cancel: _, token: _token, ...where } = options.parameters.options;
+  // The caller's own options are left out, because this read is kept for later requests. For the
+  // same reason, no closure here may refer to `options` or `request`.
+  const { cancel: _, token: _token, source: _source, ...where } = options.parameters.options;
   const { maxStale } = options.parameters;
   const readOptions: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
   const { query, layout = "", render, list, parts, renderLong, errorsCarryIndex } = options;

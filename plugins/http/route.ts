@@ -147,6 +147,11 @@ export const notRunningMessage = "The agent's HTTP API is not running";
 /** The origin of the agent's own requests. It is compared by identity, so nobody can forge it. */
 export const inProcessAddress: Address = { host: "127.0.0.1", port: 0 };
 
+/** The caller's IP address. Undefined for a Unix socket, and for the agent's own requests. */
+export function sourceOf({ from }: { readonly from: Address }): string | undefined {
+  return from === inProcessAddress || from.host === "" ? undefined : from.host;
+}
+
 /**
  * The HTTP plugin extends this point during its `setup`. So plugins that come `after` it can use
  * the API.

@@ -24,7 +24,7 @@ export const preparedQueriesPlugin: InternalPlugin = {
     const executor: QueryExecutor = {
       execute: (execution, options) =>
         agent.store.counted(async () => {
-          server?.requestLimiter.admitMethod("PreparedQuery.Execute");
+          server?.requestLimiter.admitMethod("PreparedQuery.Execute", options.source);
           const admitted = await authorizeRequest(agent, options, []);
           if (local !== undefined) return local.execute(execution, admitted);
           return rpc.callForList(executeCall(execution, agent.config, admitted.datacenter), admitted);

@@ -25,7 +25,7 @@ type OperationType = "read" | "write";
 
 /** As in Consul, a burst may use up the requests of this many seconds. */
 const burstSeconds = 10;
-/** The source of a request that did not come through the server port. */
+/** The source of the agent's own requests, and of those whose caller's address is not known. */
 const localSource = "local";
 
 /** Operators and other servers need these most when a server is overloaded. */
@@ -119,9 +119,9 @@ export class RequestLimiter {
     this.#admit(writeMethods.has(method) ? "write" : "read", method, source);
   }
 
-  admitQuery(kind: QueryKind): void {
+  admitQuery(kind: QueryKind, source = localSource): void {
     if (!this.isEnabled) return;
-    this.#admit("read", methodOfQuery(kind), localSource);
+    this.#admit("read", methodOfQuery(kind), source);
   }
 
   admitCommand(kind: Command["kind"], source = localSource): void {

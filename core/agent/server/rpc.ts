@@ -52,7 +52,7 @@ export class ServerRpc implements Rpc {
 
   async call<Reply>(call: Call<Reply>, options: Partial<ReadOptions> = {}): Promise<Reply> {
     const { datacenter, members, requestLimiter, callMetrics } = this.#options;
-    requestLimiter.admitMethod(call.method);
+    requestLimiter.admitMethod(call.method, options.source);
     const remote = this.#forward(options, (store, token) => store.call(call, { ...options, token }));
     if (remote !== undefined) return remote;
     const { method } = call;
