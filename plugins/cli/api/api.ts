@@ -18,6 +18,7 @@ import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { proconsulVersion } from "../../../core/version.ts";
 import type { WatchResponse } from "../../watches/extension.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";
 import { printError } from "../command.ts";
@@ -62,6 +63,9 @@ interface RawRequest extends Omit<ApiRequest, "method" | "path" | "query"> {
 /** Go's http.Client follows at most this many redirects. */
 const redirectsMax = 10;
 
+/** Distinguishes commands from Go programs in the audit log. */
+const userAgent = `proconsul-cli/${proconsulVersion}`;
+
 const giveToken = "Give a token with -token or CONSUL_HTTP_TOKEN.";
 
 export class Api {
@@ -102,6 +106,7 @@ export class Api {
         method: request.method,
         url: `${scheme}://${host}${target}`,
         headers: {
+          "User-Agent": userAgent,
           ...request.headers,
           ...(token !== "" && { "X-Consul-Token": token }),
           ...(authorization !== undefined && { Authorization: authorization }),

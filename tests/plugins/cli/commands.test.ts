@@ -134,6 +134,7 @@ async function runCase(each: Case): Promise<void> {
       const [name, value] = header.split(": ") as [string, string];
       assert.equal(request.headers?.[name], value);
     }
+    assert.match(String(request.headers?.["User-Agent"]), /^proconsul-cli\/\d/);
     if (expected.body.length > 0) assert.equal(text(request.body as Uint8Array), expected.body.join("\n"));
   });
   check(stdout, each.out);
