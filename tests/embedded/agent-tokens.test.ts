@@ -169,9 +169,9 @@ describe("a server that issues agent tokens", () => {
     assert.notEqual(await accessorOf(await tokenFor(code, "web")), firstAccessor);
   });
 
-  it("the leader deletes the token of a server that has left, but not that of a stopped server or of a client", async () => {
+  it("the leader deletes the token of a server that has left, but not an extended one, a stopped server's or a client's", async () => {
     await using at = await cluster({ autopilot: { cleanup_dead_servers: false } });
-    const code = await at.joinCode(3);
+    const code = await at.joinCode(4);
     const startServer = async (node_name: string) => {
       const { cert_file, key_file } = at.files;
       const config = { join_code: code, server: true, read_replica: true, node_name, cert_file, key_file };
@@ -186,10 +186,14 @@ describe("a server that issues agent tokens", () => {
     await using stopped = await startServer("stopped");
     await using replaced = await startServer("replaced");
     await tokenFor(code, "client");
+    await using extended = await startServer("extended");
+    const token = await at.json("GET", "acl/token/self", undefined, extended.api.tokens.get("agent"));
+    await at.json("PUT", `acl/token/${token.AccessorID}`, { ...token, Policies: [{ Name: "builtin/global-read-only" }] });
 
     await stopped.stop();
+    await extended.api.leave();
     await replaced.api.leave();
-    assert.deepEqual(await waitFor(owners, (names) => !names.includes("replaced")), ["client", "first", "stopped"]);
+    assert.deepEqual(await waitFor(owners, (names) => !names.includes("replaced")), ["client", "extended", "first", "stopped"]);
 
     await replaced.stop();
     await using returned = await startServer("replaced");

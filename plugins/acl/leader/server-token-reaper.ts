@@ -56,7 +56,7 @@ export class ServerTokenReaper {
   async #reap(): Promise<void> {
     const { catalog, raft, logger } = this.#options;
     const tokens = catalog.evaluate<"aclTokens">({ kind: "aclTokens" }).result;
-    const orphans = tokens.filter((token) => this.#isOfRemovedServer(token));
+    const orphans = tokens.filter((token) => this.#isOfRemovedServer(token) && !hasAddedPermissions(token));
     for (const { id } of orphans) logger.log("info", "deleting the agent token of a removed server", { accessorID: id });
 
     try {
@@ -81,4 +81,13 @@ export class ServerTokenReaper {
     const isInCatalog = catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).result !== undefined;
     return !isMember && !isInCatalog;
   }
+}
+
+/**
+ * Autopilot also removes a server that is only down for a while. If its token were deleted, it
+ * would return with a new one that lacks what an operator has attached.
+ */
+function hasAddedPermissions({ policies, roles, serviceIdentities, nodeIdentities, templatedPolicies }: TokenRecord): boolean {
+  const hasOtherTemplate = templatedPolicies.some(({ template }) => template !== "builtin/dns");
+  return policies.length + roles.length + serviceIdentities.length > 0 || nodeIdentities.length > 1 || hasOtherTemplate;
 }
