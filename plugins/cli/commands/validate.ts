@@ -18,8 +18,8 @@ its type, and that the values fit one another. Faults that show only at the star
 checked. Files that only hold services or checks need the others beside them.
 
 It also loads the certificates and keys that the configuration names, looks for the snapshot of restore, and checks that
-the audit log can be written, so run it as the agent's user and in its working directory. On a machine that lacks these files, as in CI, add -skip-files. A missing directory
-for the log, the PID file, a socket or the UI is a warning.
+the audit log can be written, so run it as the agent's user and in its working directory. On a machine that lacks these files,
+as in CI, add -skip-files. A missing directory for the log, the PID file, a socket or the UI is a warning.
 
 Plugins from files and packages are checked only with -load-plugins, because that runs their code as you. Plugins that are compiled in are always checked. They are set up, but not started.`,
   examples: [

@@ -1,6 +1,8 @@
 /** `consul migrate` on real directories. tests/interop uses a live Consul. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Readable } from "node:stream";
+import { gzipSync } from "node:zlib";
 import { createDataDirInspector } from "../../../adapters/compose/data-files.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { fileLockName } from "../../../adapters/node-api/directory-lock.ts";
@@ -8,8 +10,8 @@ import { openStorage } from "../../../adapters/node-api/storage.ts";
 import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
 import { newAgentToken, newToken } from "../../../core/acl/tokens.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
-import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { rewriteArchiveMeta } from "../../../core/archive/verify.ts";
+import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
+import { openArchive, rewriteArchiveMeta } from "../../../core/archive/verify.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
 import { termAfterMove } from "../../../core/config/migration.ts";
@@ -630,6 +632,23 @@ describe("consul migrate check", () => {
     assert.doesNotMatch((await check(file, { PrimaryDatacenter: "dc2" })).output, loss);
     assert.match((await migrate("in", ofConsul(), file, "-partial")).output, loss);
     assert.doesNotMatch((await migrate("in", ofConsul(), file, "-partial", '-hcl=primary_datacenter = "dc2"')).output, loss);
+  });
+
+  it("`consul migrate check` names a key that is not UTF-8", async () => {
+    const { crypto, compression } = runtime;
+    const state: Bytes[] = [];
+    const meta = await readArchive(crypto, openArchive(readFileSync(plain), compression)(), {
+      onState: (piece) => void state.push(Uint8Array.from(piece)),
+    });
+    const whole = concat([...state, Uint8Array.of(2), encode({ Key: Buffer.from("app/\xff", "latin1") })]);
+    const hash = crypto.sha256().update(whole).digest();
+    const pieces: Bytes[] = [];
+    for await (const piece of writeArchive(crypto, { ...meta, size: whole.length }, hash, 0, Readable.from([whole])))
+      pieces.push(piece);
+    const file = join(folder, "binary-key.snap");
+    writeFileSync(file, gzipSync(concat(pieces)));
+
+    assert.match((await check(file, {})).output, /keys that are not UTF-8: 1\n.*escaped as in a URL:\n {2}app\/%FF\n/s);
   });
 
   it("`consul migrate check` reports an unknown role, an unreachable datacenter and hidden members as not checked", async () => {
