@@ -26,7 +26,7 @@ import type { WarningSink } from "../../warnings/warnings.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */
-export type PrimaryReadOptions = Required<Omit<ReadOptions, "maxStale">>;
+export type PrimaryReadOptions = Required<Omit<ReadOptions, "maxStale" | "source">>;
 
 /** One round. */
 export interface ReplicationRound<Table extends string> {
