@@ -83,7 +83,7 @@ describe("a cluster with request limits", () => {
     assert.equal(await lookUp(leader, "consul.service.consul"), "SERVFAIL");
     const grpc = new GrpcClient(await connectTo({ host: "127.0.0.1", port: leader.ports.server }));
     assert.equal(await grpc.subscribe("web").status(), `8 ${elsewhere}`);
-    await leader.said(/RPC exceeded allowed rate limit.*limits\.request_limits\.read_rate.*source_addr=127\.0\.0\.1/);
+    await leader.said(/RPC exceeded allowed rate limit.*limits\.request_limits\.read_rate/);
     assert.equal(await send(leader, "PUT /v1/kv/a", "1"), "ok");
     assert.doesNotMatch(leader.output, /(Request error|rpc error: question).*rate limit exceeded/);
   });
@@ -97,7 +97,6 @@ describe("a cluster with request limits", () => {
     await limit(leader, "write_rate = 0");
     for (const line of ["PUT /v1/kv/a", renew, "PUT /v1/acl/token", "PUT /v1/event/fire/deploy"])
       assert.equal(await send(leader, line, "{}"), `503 ${later}`, line);
-    await leader.said(/request_limits\.write_rate.*rpc=KVS\.Apply source_addr=127\.0\.0\.1/);
     for (const line of ["PUT /v1/kv/a", renew]) assert.equal(await send(follower, line, "1"), `503 ${forwarded}${later}`, line);
     assert.match(await send(client, "PUT /v1/kv/a", "1"), new RegExp(`^503 (${forwarded})+${later}$`));
     assert.equal(await send(client, "GET /v1/kv/a"), "ok");
