@@ -29,7 +29,7 @@ import { finish, type Steps } from "../types/steps.ts";
 import { readCacheKey } from "./read-key.ts";
 import type { CachedResult, ReadOptions, SharedRead, StoreApi } from "./store.ts";
 
-export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale">> {
+export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale" | "source">> {
   /**
    * The ID of the last change that was handled, or the index of any read. "now" skips earlier
    * changes, and "state" begins with all current records. Default: the oldest change that is
