@@ -17,7 +17,7 @@ const path = "/v1/nodes";
 function send(readShared: (read: SharedRead<"nodes", object>) => Promise<object>, options: Partial<ServeSharedOptions<"nodes">>) {
   const hot = createUrlToQueryCache();
   const context = { agent: { config: {}, store: { readShared } } } as unknown as ApiContext;
-  const arrived = { method: "GET", target: `${path}?index=7` } as DirectRequest;
+  const arrived = { method: "GET", target: `${path}?index=7`, from: { host: "10.0.0.7", port: 4000 } } as DirectRequest;
   const request = new ParsedRequest(
     arrived,
     { path, rest: "", query: parseQueryString("index=7") as QueryValues },
