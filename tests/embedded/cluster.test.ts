@@ -123,11 +123,16 @@ describe("createAgent", () => {
     const entries = ["provider=other token=s3cret"];
     await using agent = await createAgent({
       plugins: [{ name: "other", discover: () => other.cluster.members("wan").map(({ address, port }) => `${address}:${port}`) }],
-      config: { start_join_wan: entries, retry_join_wan: entries, retry_interval_wan: "7s", retry_max_wan: 4 },
+      config: {
+        start_join_wan: ["provider=other token=first region=a"],
+        retry_join_wan: entries,
+        retry_interval_wan: "7s",
+        retry_max_wan: 4,
+      },
     });
     const { DebugConfig: shown } = await (await agent.fetch("/v1/agent/self")).json();
     assert.deepEqual([shown.RetryJoinIntervalWAN, shown.RetryJoinMaxAttemptsWAN], ["7s", 4]);
-    assert.deepEqual(shown.RetryJoinWAN, ["provider=other token=hidden"]);
+    assert.deepEqual(shown.RetryJoinWAN, ["provider=other token=hidden", "provider=other token=hidden region=a"]);
   });
 
   it("a server logs a warning when it joins another server that bootstrapped a separate cluster", async () => {
