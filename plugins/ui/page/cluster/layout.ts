@@ -81,6 +81,24 @@ function mainAxis(vectors: readonly Vector[]): Vector {
   return axis;
 }
 
+const labelLengthMax = 20;
+
+/**
+ * Shortens a long name to its end, where generated names differ. If another one of `names` has the
+ * same end, as host names in one domain do, the start is kept instead.
+ */
+export function shortLabel(name: string, names: readonly string[]): string {
+  const letters = [...name];
+  if (letters.length <= labelLengthMax) return name;
+
+  const start = letters.slice(0, labelLengthMax - 1).join("");
+  const end = letters.slice(1 - labelLengthMax).join("");
+  const others = names.filter((other) => other !== name);
+  const isEndShared = others.some((other) => other.endsWith(end));
+  const isStartShared = others.some((other) => other.startsWith(start));
+  return isEndShared && !isStartShared ? `${start}…` : `…${end}`;
+}
+
 const lineHeight = 14;
 const labelGap = 12;
 const dotWidth = 12;

@@ -1,7 +1,7 @@
 import { useMemo } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
 import { self } from "../base/agent.ts";
-import { displayName } from "../base/messages.ts";
+import { displayName, markInvisible } from "../base/messages.ts";
 import { route, setQuery } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
 import { roleOf, useCoordinates } from "../catalog/members.ts";
@@ -15,6 +15,7 @@ import {
   type RelativeCoordinate,
   ringAspectRatio,
   roundTripRings,
+  shortLabel,
 } from "./layout.ts";
 import { t } from "./messages.ts";
 
@@ -25,17 +26,11 @@ type Dot = RelativeCoordinate & Point & { readonly node: Node };
 const dotsMax = 300;
 const namesMax = 13;
 const zonesMax = 6;
-const lettersMax = 18;
 /** The name of a zone stands outside of its middlemost node, at the first free distance. */
 const zoneGaps = [80, 105, 55];
 
 const shapeOf = (node: Node) => (node.agent === "lost" ? "lost" : roleOf(node) === "server" ? "server" : "client");
 const rankOf = (node: Node): number => shapes.indexOf(shapeOf(node));
-
-function short(name: string): string {
-  const letters = [...displayName(name)];
-  return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 5).join("")}…` : letters.join("");
-}
 
 export function LatencyMapCard({ nodes, leader }: { nodes: readonly Node[]; leader: string | undefined }) {
   const coordinates = useCoordinates();
@@ -86,7 +81,7 @@ function Origin({ origin, others }: { origin: string; others: readonly string[] 
       <span class="grow" />
       <span class="small faint no-phone">{t.seenFrom}</span>
       <span class="dc origin">
-        {short(origin)}
+        <span class="whole">{displayName(origin)}</span>
         <Icon name="down" />
         <select aria-label={t.seenFrom} value={origin} onChange={(event) => setQuery({ from: event.currentTarget.value })}>
           {[origin, ...others].sort(compareNames).map((name) => (
@@ -101,31 +96,37 @@ function Origin({ origin, others }: { origin: string; others: readonly string[] 
 }
 
 function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[]; leader: string | undefined }) {
+  const zones = [...groupBy(dots, ({ node }) => node.record.Meta?.["zone"] ?? "")]
+    .filter(([zone]) => zone !== "")
+    .slice(0, zonesMax);
+  const names = [origin, ...dots.map(({ node }) => node.name), ...zones.map(([zone]) => zone)];
+  const labelOf = (name: string) => markInvisible(shortLabel(name, names));
   const labels = new LabelPlacer([{ x: 0, y: 0 }, ...dots]);
-  const fixed = (text: string, y: number, look: string) => {
+  const fixed = (name: string, y: number, look: string) => {
+    const text = labelOf(name);
     labels.reserve(text, { x: 0, y });
     return (
       <text key={text} class={look} y={y} dy="4" text-anchor="middle">
+        {text !== name && <title>{displayName(name)}</title>}
         {text}
       </text>
     );
   };
   const beside = (name: string, points: readonly Point[], look: string) => {
+    const text = labelOf(name);
     for (const point of points) {
-      const spot = labels.beside(short(name), point);
+      const spot = labels.beside(text, point);
       if (spot)
         return (
           <text key={name} class={look} x={spot.x} y={spot.y} dy="4" text-anchor={spot.anchor}>
-            {short(name)}
+            {text !== name && <title>{displayName(name)}</title>}
+            {text}
           </text>
         );
     }
     return null;
   };
   const named = dots.toSorted((a, b) => rankOf(a.node) - rankOf(b.node) || b.roundTrip - a.roundTrip).slice(0, namesMax);
-  const zones = [...groupBy(dots, ({ node }) => node.record.Meta?.["zone"] ?? "")]
-    .filter(([zone]) => zone !== "")
-    .slice(0, zonesMax);
   return (
     <svg
       class="map"
@@ -142,7 +143,7 @@ function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[
         <Shape key={dot.node.name} {...dot} leads={dot.node.name === leader} />
       ))}
       <path d="M0-7l7 7-7 7-7-7z" fill={origin === leader ? "var(--hem)" : "var(--ink)"} />
-      {fixed(short(origin), 20, "middle")}
+      {fixed(origin, 20, "middle")}
       {named.map((dot) => beside(dot.node.name, [dot], dot.node.agent === "lost" ? "" : `minor ${shapeOf(dot.node)}`))}
       {zones.map(([zone, members]) => beside(zone, outsideOf(members), "minor zone"))}
     </svg>

@@ -28,7 +28,9 @@ export function PathBar({ path, children }: { path: string; children?: Component
               <a key={folder} href={keyHref(folder)}>{`${displayName(nameOf(folder))} / `}</a>
             ))}
         </span>
-        <b class="cut">{displayName(nameOf(path)) || t.allKeys}</b>
+        <b class="clamped" title={displayName(path)}>
+          {displayName(nameOf(path)) || t.allKeys}
+        </b>
       </div>
       {children}
     </div>

@@ -23,7 +23,7 @@ export function ConnectionIndicator() {
           {t.other.name}
         </button>
       </div>
-      {config && <div class="faint cut">{`${t.agent} ${displayName(config.NodeName)}`}</div>}
+      {config && <div class="faint whole">{`${t.agent} ${displayName(config.NodeName)}`}</div>}
       {config && <div class="faint cut">{agentVersionText()}</div>}
     </div>
   );

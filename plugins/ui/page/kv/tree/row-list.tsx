@@ -26,11 +26,17 @@ interface RowListProps {
 const rowsAhead = 8;
 const phone = matchMedia("(max-width: 720px)");
 
+/** Leaves room for a name of two lines, and in a search for the line below it. */
+function rowHeight(isSearch: boolean): number {
+  if (isSearch) return 50;
+  return phone.matches ? 42 : 32;
+}
+
 export function RowList({ label, view, current = "", onToggle, onDrawn, caption }: RowListProps) {
   const list = useRef<HTMLElement>(null);
   const [first, setFirst] = useState(0);
   const [slice, setSlice] = useState<Output<"slice"> & { view: TreeQuery }>();
-  const height = phone.matches || slice?.view.search ? 42 : 28;
+  const height = rowHeight(Boolean(slice?.view.search));
   const count = Math.ceil(innerHeight / height) + 2 * rowsAhead;
   useLayoutEffect(
     () => void callWorker("slice", { view, first, count }).then((rows) => setSlice({ ...rows, view })),
@@ -118,8 +124,8 @@ function RowLink({
     >
       {onToggle ? <Icon name={isOpen ? "down" : "right"} /> : !view.search && <span class="i" />}
       <Icon name={count ? "folder" : "file"} />
-      <span class="cut">
-        {displayName(excerpt === undefined ? nameOf(path) : path)}
+      <span class="grow">
+        <span class="clamped">{displayName(excerpt === undefined ? nameOf(path) : path)}</span>
         {view.search && <small class="cut faint">{displayName(excerpt?.replace(/\s+/g, " ") ?? parentOf(path))}</small>}
       </span>
       <span class="n">{count ? formatCount(count) : isUnsaved(draftOf(path)) && t.unsaved}</span>
