@@ -9,6 +9,7 @@ import type { Site } from "./support/site.ts";
 
 const [node] = long.nodes;
 const [service, caller] = long.services;
+const folderName = long.folder.split("/")[1]!;
 
 /** The path of each page, and the names that the elements with each selector must show in full. */
 const pages: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
@@ -28,8 +29,11 @@ const pages: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
   "access/policies": { table: long.policies },
   "access/roles": { table: [long.role] },
   "access/auth-methods": { table: [long.authMethod] },
-  cluster: { table: [...long.servers, "fra1"], ".absent": [long.lostMember] },
-  agent: { ".plugins": [long.plugin] },
+  cluster: { table: [...long.servers, "fra1"], ".absent": [long.lostMember], ".origin span": [long.servers[0]!] },
+  agent: { ".plugins": [long.plugin], table: long.servers, ".rows": long.servers },
+  "agent?callers=token": { table: [long.agentToken] },
+  [`kv/${long.folder}`]: { ".keys .tree": [folderName], ".folder .tree": [long.key], ".path b": [folderName] },
+  [`kv/${long.folder}${long.key}?q=hikari`]: { ".keys .tree": [long.key], ".path b": [long.key] },
   events: { ".feed": [long.daemon, long.lostMember, long.lockKey, long.session] },
   settings: { table: [] },
 };
@@ -53,7 +57,7 @@ function truncatedNames({ selector, names }: { selector: string; names: readonly
   };
 
   const texts: Node[] = [];
-  for (const element of document.querySelectorAll(`main ${selector}`)) {
+  for (const element of document.querySelectorAll(selector)) {
     const walker = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
     while (walker.nextNode()) texts.push(walker.currentNode);
   }
@@ -95,9 +99,11 @@ describe("a cluster with long names", needsChromium, () => {
     for (const [path, namesBySelector] of Object.entries(pages))
       it(`the page ${path} shows long names in full at 1,024 and 1,280 pixels (${language})`, () =>
         visit(site.url(path), { language }, async (page) => {
-          for (const [selector, names] of Object.entries(namesBySelector)) {
-            await page.locator(`main ${selector}`).first().waitFor();
-            for (const name of names) await page.locator(`main ${selector}`, { hasText: name }).first().waitFor();
+          const inMain = Object.entries(namesBySelector).map(([selector, names]) => ({ selector: `main ${selector}`, names }));
+          const expected = [...inMain, { selector: ".side .foot", names: [long.servers[0]!] }];
+          for (const { selector, names } of expected) {
+            await page.locator(selector).first().waitFor();
+            for (const name of names) await page.locator(selector, { hasText: name }).first().waitFor();
           }
 
           const faults: string[] = [];
@@ -105,14 +111,23 @@ describe("a cluster with long names", needsChromium, () => {
             await resize(page, width);
             const directory = process.env["SCREENSHOTS"];
             if (directory)
-              await page.screenshot({ path: join(directory, `${path.replace(/\W/g, "-")}-${language}-${width}.png`) });
+              await page.screenshot({
+                path: join(directory, `${path.replace(/\W/g, "-")}-${language}-${width}.png`),
+                fullPage: true,
+              });
             const found = await page.evaluate(layoutFaults);
-            for (const [selector, names] of Object.entries(namesBySelector))
+            for (const { selector, names } of expected)
               found.push(...(await page.evaluate(truncatedNames, { selector, names })).map((name) => `${name} is truncated`));
             faults.push(...found.map((fault) => `${width}: ${fault}`));
           }
           assert.deepEqual(faults, []);
         }));
+
+  it("the map labels a node with the end of its long name, and has the full name as a tooltip", () =>
+    visit(site.url("cluster"), {}, async (page) => {
+      const label = page.locator(".map .middle", { hasText: "…-west4-a-5d8f7c9b64" });
+      assert.equal(await label.locator("title").textContent(), long.servers[0]);
+    }));
 
   it("a table hides a column before it wraps a name, and shows it again when there is room", () =>
     visit(site.url("nodes"), {}, async (page) => {

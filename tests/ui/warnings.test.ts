@@ -94,6 +94,15 @@ describe("warnings in the web UI", needsChromium, () => {
       await accessible(page);
     }));
 
+  it("the topology and the palette do not show a service as passing if its health data is out of date", () =>
+    open("services/db/topology", {}, async (page) => {
+      await cutOff(page, ["c1"]);
+      await page.locator(".topology .centre .h.lost").waitFor();
+      await page.keyboard.press("Control+k");
+      await page.getByRole("combobox").fill("db");
+      await page.getByRole("option").locator(".h.lost").waitFor();
+    }));
+
   it("the Overview page shows warnings in Chinese on the narrowest screen", () =>
     open("overview", { screen: "narrowest", language: "zh", theme: "dark" }, async (page) => {
       await cutOff(page, ["c1"]);

@@ -29,11 +29,15 @@ export const daemonNodes = Array.from(
 );
 export const nodeCheck = "Free space on /var/lib/kubelet and /var/lib/containerd";
 export const lockKey = "service/payments-settlement-reconciliation/production/leader";
+export const folder = "config/payments-settlement-reconciliation-worker-production/";
+export const key = "spring.datasource.hikari.connection-timeout-ms";
 export const session = "settlement-worker-7d9f8b6c5d-k2x9p";
 export const policies = ["payments-settlement-production-kv-and-catalog-read-write", "platform-observability-read-only"] as const;
 export const role = "team-payments-on-call-engineers-production-europe";
 export const authMethod = "github-actions-oidc-production-deployments-europe";
 export const token = "Deploy token of payments-settlement in production (Terraform)";
+/** Describes the token with which the agents answer the page, so it is among the busiest callers. */
+export const agentToken = "Default token of the servers in production, europe-west4 (rotated by Vault)";
 export const query = "nearest-healthy-payments-settlement-with-failover-to-ams1";
 export const plugin = "inventory-synchronisation-from-netbox-production";
 
@@ -57,7 +61,13 @@ export async function startSiteWithLongNames(): Promise<Site> {
   const site = await Site.start({ names: servers, hcl: `${acl} plugins { ${JSON.stringify(module)} {} }` });
 
   try {
-    await Promise.all([loseMember(site), fillCatalog(site), fillAcls(site), fillMesh(site)]);
+    await Promise.all([
+      loseMember(site),
+      fillCatalog(site),
+      fillAcls(site),
+      fillMesh(site),
+      site.putKeys({ [folder + key]: "3000" }),
+    ]);
     const { ID } = await site.put<{ ID: string }>("/v1/session/create", {
       Name: session,
       Node: nodes[0],
@@ -109,10 +119,19 @@ async function fillAcls(site: Site): Promise<void> {
   for (const Name of policies)
     await site.put("/v1/acl/policy", { Name, Description: description, Datacenters: ["fra1", "europe-west4"] });
   await site.put("/v1/acl/role", { ...common, Name: role });
+  await site.put(`/v1/acl/token/${await managementAccessor(site)}`, {
+    Description: agentToken,
+    Policies: [{ Name: "global-management" }],
+  });
   await site.put("/v1/acl/token", { ...common, Description: token, Roles: [{ Name: role }], Local: true, ExpirationTTL: "12h" });
   const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const Config = { JWTValidationPubKeys: [publicKey.export({ type: "spki", format: "pem" })] };
   await site.put("/v1/acl/auth-method", { Name: authMethod, Type: "jwt", Description: description, Config });
+}
+
+async function managementAccessor(site: Site): Promise<string> {
+  const { body } = await site.agent.request("GET", "/v1/acl/token/self");
+  return JSON.parse(body).AccessorID;
 }
 
 async function fillMesh(site: Site): Promise<void> {

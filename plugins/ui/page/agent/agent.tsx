@@ -16,6 +16,7 @@ import { href, localDatacenter } from "../base/router.ts";
 import { durationText, minute, now, timeText } from "../base/time.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMembers } from "../catalog/members.ts";
+import { namesText } from "../catalog/messages.ts";
 import { compareNames, compareVersions, groupBy } from "../catalog/model.ts";
 import { OwnWarnings } from "../catalog/warning-list.tsx";
 import { LoadingOrError, Time } from "../parts/parts.ts";
@@ -41,7 +42,7 @@ export function Page() {
           <span class="dim">{t.about(config.Server, displayName(config.Datacenter), displayName(agentVersionText()))}</span>
         )}
       </div>
-      <OwnWarnings showsNone />
+      <OwnWarnings showsIfEmpty />
       {metrics.data ? (
         <div class="stack">
           <Charts metrics={metrics.data} />
@@ -109,9 +110,7 @@ function Releases() {
               <span class="medium release">
                 {/^\d/.test(release) ? `Consul ${displayName(release)}` : displayName(release || t.unknown)}
               </span>
-              <span class="grow cut dim">
-                {names.slice(0, namesMax).map(displayName).join(", ") + (length > namesMax ? ", …" : "")}
-              </span>
+              <span class="grow whole dim">{namesText(names, namesMax)}</span>
               <span class="faint">{t.agents(length)}</span>
             </li>
           );

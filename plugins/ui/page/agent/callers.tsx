@@ -3,6 +3,7 @@ import { useLive } from "../base/live.ts";
 import { displayName, formatCount } from "../base/messages.ts";
 import { route, setQuery } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
+import { namesText } from "../catalog/messages.ts";
 import { SegmentedControl, Table } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
@@ -17,7 +18,7 @@ interface BusiestCallers {
 interface Row {
   /** An address, an accessor ID or an operation. */
   readonly id: string;
-  /** "" if there is only the ID. */
+  /** Ready to be shown, or "" if there is only the ID. */
   readonly name: string;
   readonly requests: number;
 }
@@ -25,6 +26,8 @@ interface Row {
 type Grouping = "node" | "token" | "operation";
 
 const pollInterval = 3000;
+/** Several agents may share one address. */
+const nodesMax = 5;
 
 /** Shows nothing for HashiCorp's Consul, which responds with 404. */
 export function Callers() {
@@ -49,21 +52,23 @@ export function Callers() {
         columns={[
           { label: t.callerGroupings[grouping] },
           { label: t.requests, class: "num" },
-          { label: t.perSecond, class: "num no-phone" },
+          { label: t.perSecond, class: "num no-phone optional-1" },
           { label: t.shareOfRequests, class: "num" },
         ]}
         rows={rowsOf(data, grouping)}
         keyOf={({ id }) => id}
         cells={({ id, name, requests }) => (
           <>
-            <td class="max" style={{ width: "65%" }}>
-              <div class="cut">
-                <span class="medium">{displayName(name || id)}</span> {name && <span class="dim">{displayName(id)}</span>}
+            <td class="max">
+              <div class="name plain">
+                <span class="cut">
+                  <span class="medium">{name || displayName(id)}</span> {name && <span class="dim">{displayName(id)}</span>}
+                </span>
               </div>
             </td>
-            <td class="num">{formatCount(requests)}</td>
-            <td class="num no-phone">{(requests / data.Seconds).toFixed(1)}</td>
-            <td class="num">{Math.round((100 * requests) / data.Requests)} %</td>
+            <td class="fit num">{formatCount(requests)}</td>
+            <td class="fit num no-phone optional-1">{(requests / data.Seconds).toFixed(1)}</td>
+            <td class="fit num">{Math.round((100 * requests) / data.Requests)} %</td>
           </>
         )}
       />
@@ -73,7 +78,12 @@ export function Callers() {
 }
 
 function rowsOf({ Sources, Tokens, Operations }: BusiestCallers, grouping: Grouping): readonly Row[] {
-  if (grouping === "node") return Sources.map((row) => ({ id: row.Address, name: row.Nodes.join(", "), requests: row.Requests }));
+  if (grouping === "node")
+    return Sources.map((row) => ({ id: row.Address, name: namesText(row.Nodes, nodesMax), requests: row.Requests }));
   if (grouping === "operation") return Operations.map((row) => ({ id: row.Operation, name: "", requests: row.Requests }));
-  return Tokens.map((row) => ({ id: row.AccessorID || t.invalidToken, name: row.Description, requests: row.Requests }));
+  return Tokens.map((row) => ({
+    id: row.AccessorID || t.invalidToken,
+    name: displayName(row.Description),
+    requests: row.Requests,
+  }));
 }

@@ -1,4 +1,4 @@
-import { defineMessages, formatCount, plural } from "../base/messages.ts";
+import { defineMessages, displayName, formatCount, plural } from "../base/messages.ts";
 
 const numbers = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten"];
 /** English headlines spell numbers up to ten. */
@@ -31,11 +31,11 @@ export const t = defineMessages(
     outOfDateInstances: (n: number, all: number) =>
       `The health data of ${all === 1 ? "the only instance" : `${formatCount(n)} of ${formatCount(all)} instances`} is out of date.`,
     lastKnown: "The checks below show their last known results, and DNS still uses those.",
-    outdates: "health data out of date",
+    outOfDateNote: "health data out of date",
     warnings: "Warnings",
     noWarnings: "The agent has no warnings.",
     moreDetails: ["For the details, run ", " on the node."],
-    unsupported: (names: string) => `No warnings are reported by ${names}, because of the release that runs there.`,
+    warningsUnsupported: (names: string) => `No warnings are reported by ${names}, because of the release that runs there.`,
     warningsUnknown: (names: string) => `The warnings of ${names} are unknown:`,
     allEvents: "All events",
     on: (service: string, node: string) => `${service} on ${node}`,
@@ -105,11 +105,11 @@ export const t = defineMessages(
     outOfDateInstances: (n, all) =>
       `${all === 1 ? "唯一实例" : `${formatCount(all)} 个实例中 ${formatCount(n)} 个`}的健康数据已过时。`,
     lastKnown: "以下检查为最后已知结果，DNS 仍在使用这些结果。",
-    outdates: "健康数据已过时",
+    outOfDateNote: "健康数据已过时",
     warnings: "代理警告",
     noWarnings: "此代理没有警告。",
     moreDetails: ["请在该节点上运行 ", " 查看详情。"],
-    unsupported: (names) => `${names} 运行的版本不报告警告。`,
+    warningsUnsupported: (names) => `${names} 运行的版本不报告警告。`,
     warningsUnknown: (names) => `无法获取 ${names} 的警告：`,
     allEvents: "全部事件",
     on: (service, node) => `${node} 上的 ${service}`,
@@ -155,3 +155,7 @@ export const t = defineMessages(
     hints: { "j k": "移动", Enter: "打开", x: "选择", m: "维护", "/": "搜索", "?": "全部快捷键" },
   },
 );
+
+/** Lists the first `max` names, and counts the others. */
+export const namesText = (names: readonly string[], max: number): string =>
+  t.list(names.slice(0, max).map(displayName), names.length - max);

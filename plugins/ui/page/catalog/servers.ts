@@ -1,8 +1,8 @@
 /** The words for the health of the servers, which the overview, Cluster and the banner share. */
 import type { ClusterHealth, PeerWithHealth } from "../../rules/cluster.ts";
-import { defineMessages, displayName } from "../base/messages.ts";
+import { defineMessages } from "../base/messages.ts";
 import type { Health } from "../parts/parts.ts";
-import { t as common, spellNumber } from "./messages.ts";
+import { namesText, spellNumber } from "./messages.ts";
 import { serfCheckId } from "./model.ts";
 import type { Change } from "./spans.ts";
 
@@ -78,7 +78,7 @@ export function clusterHealthExplanation(cluster: ClusterHealth, changes: readon
       .map(({ Node }) => Node)
       .sort();
   const say = (sentence: (names: string, n: number) => string, names: readonly string[]) =>
-    names.length > 0 && sentence(common.list(names.slice(0, namedMax).map(displayName), names.length - namedMax), names.length);
+    names.length > 0 && sentence(namesText(names, namedMax), names.length);
   const gone = state === "atRisk" ? removed : [];
   return [
     say(t.failed, named("failed")),

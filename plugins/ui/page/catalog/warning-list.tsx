@@ -7,27 +7,25 @@ import { href } from "../base/router.ts";
 import { HealthIcon } from "../parts/parts.ts";
 import { Card } from "./detail.tsx";
 import { Since } from "./health.tsx";
-import { t } from "./messages.ts";
+import { namesText, t } from "./messages.ts";
 import { type AgentWarnings, useAgentWarnings, warningsInterval } from "./warnings.ts";
 
 const groupsMax = 20;
 const namesMax = 5;
 const causesMax = 3;
 
-const namesText = (names: readonly string[]): string =>
-  t.list(names.slice(0, namesMax).map(displayName), names.length - namesMax);
-
 /** One line of plain text, for a chat. */
 export const warningSummaryLine = ({ nodes, code, summary }: GroupedWarning): string =>
-  `- ${namesText(nodes)}, ${code}: ${summary}`;
+  `- ${namesText(nodes, namesMax)}, ${displayName(code)}: ${markInvisible(summary)}`;
 
 /** The warnings of all agents, and the agents about which nothing is known. */
 export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {
   const { groups, Unsupported, Unknown } = warnings;
   if (groups.length + Unsupported.length + Unknown.length === 0) return null;
   return (
-    <WarningCard groups={groups} namesNodes>
-      <Gaps warnings={warnings} />
+    <WarningCard groups={groups} showsNodes>
+      <UnknownWarnings nodes={Unknown} reason={warnings.Error} />
+      {Unsupported.length > 0 && <Remark health="lost">{t.warningsUnsupported(namesText(Unsupported, namesMax))}</Remark>}
     </WarningCard>
   );
 }
@@ -35,35 +33,35 @@ export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {
 export function NodeWarnings({ node }: { node: string }) {
   const all = useAgentWarnings();
   const groups = groupWarnings(all.Nodes.filter(({ Node }) => Node === node));
-  const Unknown = all.Unknown.filter((name) => name === node);
-  if (groups.length + Unknown.length === 0) return null;
+  const unknown = all.Unknown.filter((name) => name === node);
+  if (groups.length + unknown.length === 0) return null;
   return (
     <WarningCard groups={groups}>
-      <Gaps warnings={{ ...all, Unknown, Unsupported: [] }} />
+      <UnknownWarnings nodes={unknown} reason={all.Error} />
     </WarningCard>
   );
 }
 
 /** The warnings of the agent that serves the page. It reports them even without its servers. */
-export function OwnWarnings({ showsNone }: { showsNone?: boolean }) {
+export function OwnWarnings({ showsIfEmpty }: { showsIfEmpty?: boolean }) {
   const { data, filtered } = useLive<AgentWarning[]>("agent/warnings", { every: warningsInterval, query: { dc: undefined } });
   // A filtered list has only the critical warnings, so an empty one says nothing.
-  if (!data || (data.length === 0 && (filtered || !showsNone))) return null;
+  if (!data || (data.length === 0 && (filtered || !showsIfEmpty))) return null;
   const groups = groupWarnings([{ Node: "", Local: true, OutOfDateReason: "", Warnings: data }]);
   return <WarningCard groups={groups}>{data.length === 0 && <Remark health="ok">{t.noWarnings}</Remark>}</WarningCard>;
 }
 
-function WarningCard(props: { groups: readonly GroupedWarning[]; namesNodes?: boolean; children: ComponentChildren }) {
-  const { groups, namesNodes = false, children } = props;
-  const further = groups.slice(groupsMax).map(({ code }) => code);
+function WarningCard(props: { groups: readonly GroupedWarning[]; showsNodes?: boolean; children: ComponentChildren }) {
+  const { groups, showsNodes = false, children } = props;
+  const omittedCodes = groups.slice(groupsMax).map(({ code }) => code);
   return (
     <div class="warnings">
       <Card title={t.warnings}>
         <ul>
           {groups.slice(0, groupsMax).map((group) => (
-            <GroupItem key={group.code} group={group} namesNodes={namesNodes} />
+            <GroupItem key={group.code} group={group} showsNodes={showsNodes} />
           ))}
-          {further.length > 0 && <Remark health="warn">{namesText(further)}</Remark>}
+          {omittedCodes.length > 0 && <Remark health="warn">{namesText(omittedCodes, namesMax)}</Remark>}
           {children}
         </ul>
       </Card>
@@ -71,15 +69,16 @@ function WarningCard(props: { groups: readonly GroupedWarning[]; namesNodes?: bo
   );
 }
 
-function GroupItem({ group, namesNodes }: { group: GroupedWarning; namesNodes: boolean }) {
+function GroupItem({ group, showsNodes }: { group: GroupedWarning; showsNodes: boolean }) {
   const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
+  const omitsCauses = causes.length === 0 || causes.length > causesMax;
   return (
     <li>
       <HealthIcon health={group.isCritical ? "crit" : "warn"} spoken />
       <div>
         <div class="warning-head">
-          {namesNodes && <NodeLinks nodes={nodes} />}
-          {namesNodes && outOfDateNodes.length > 0 && <span class="medium">{t.outdates}</span>}
+          {showsNodes && <NodeLinks nodes={nodes} />}
+          {showsNodes && outOfDateNodes.length > 0 && <span class="medium">{t.outOfDateNote}</span>}
           <span class="small dim mono">{displayName(code)}</span>
           <span class="small faint">
             <Since at={group.since} />
@@ -94,7 +93,7 @@ function GroupItem({ group, namesNodes }: { group: GroupedWarning; namesNodes: b
         ))}
         <p class="small dim">
           <span lang="en">{markInvisible(remedy)}</span>
-          {causes.length === 0 && (
+          {omitsCauses && (
             <>
               {" "}
               {t.moreDetails[0]}
@@ -122,17 +121,12 @@ function NodeLinks({ nodes }: { nodes: readonly string[] }) {
   );
 }
 
-function Gaps({ warnings }: { warnings: AgentWarnings }) {
-  const { Unsupported, Unknown } = warnings;
+function UnknownWarnings({ nodes, reason }: { nodes: readonly string[]; reason: string }) {
+  if (nodes.length === 0) return null;
   return (
-    <>
-      {Unknown.length > 0 && (
-        <Remark health="lost">
-          {t.warningsUnknown(namesText(Unknown))} <span lang="en">{markInvisible(warnings.Error)}</span>
-        </Remark>
-      )}
-      {Unsupported.length > 0 && <Remark health="lost">{t.unsupported(namesText(Unsupported))}</Remark>}
-    </>
+    <Remark health="lost">
+      {t.warningsUnknown(namesText(nodes, namesMax))} <span lang="en">{markInvisible(reason)}</span>
+    </Remark>
   );
 }
 

@@ -8,6 +8,7 @@ import { displayName, formatCount } from "../base/messages.ts";
 import { datacenter, href } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
 import { type Catalog, compareNames, healthyCountOf, type Service } from "../catalog/model.ts";
+import { useShownHealth } from "../catalog/warnings.ts";
 import { HealthIcon, Icon } from "../parts/parts.ts";
 import { useDenied } from "../sign-in/access.ts";
 import { IntentionActionBadge, IntentionLink } from "./marks.tsx";
@@ -39,6 +40,7 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
   const declared = useMemo(() => declaredNeighbours(name, catalog.services, datacenter.value), [name, catalog]);
   const services = useMemo(() => new Map(catalog.services.map((one) => [one.name, one])), [catalog]);
   const isPartial = [useDenied("service"), useDenied("node")].includes(true);
+  const shownHealth = useShownHealth();
   const common = { isPartial, centre: name, services };
   return (
     <div class="stack">
@@ -47,7 +49,7 @@ export function Topology({ service, catalog }: { service: Service; catalog: Cata
         <div class="centre" aria-hidden="true">
           <Icon name="arrow" />
           <b class="card pad state">
-            <HealthIcon health={service.health} />
+            <HealthIcon health={shownHealth(service)} />
             <span class="whole">{displayName(name)}</span>
           </b>
           <Icon name="arrow" />
@@ -124,9 +126,10 @@ function Side({ centre, isPartial, by, neighbours, services }: SideProps) {
 }
 
 function Local({ neighbour: { name, inferred }, service }: { neighbour: UpstreamOrDownstream; service: Service | undefined }) {
+  const shownHealth = useShownHealth();
   return (
     <div class="row wrap">
-      <HealthIcon health={service?.health ?? "lost"} spoken />
+      <HealthIcon health={service ? shownHealth(service) : "lost"} spoken />
       <a class="whole medium" href={href(["services", name, "topology"])}>
         {displayName(name)}
       </a>

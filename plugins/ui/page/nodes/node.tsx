@@ -4,7 +4,7 @@ import { Since } from "../catalog/health.tsx";
 import { useRecentHistory, useStateSince } from "../catalog/history.ts";
 import { InstanceTable } from "../catalog/instances.tsx";
 import { roleOf, useLeader, useNodeVersions } from "../catalog/members.ts";
-import { t as common } from "../catalog/messages.ts";
+import { t as common, namesText } from "../catalog/messages.ts";
 import { type Catalog, type Check, healthOf, type Node, serfCheckId } from "../catalog/model.ts";
 import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx";
 import { NodeWarnings } from "../catalog/warning-list.tsx";
@@ -114,13 +114,13 @@ function Verdict({ node }: { node: Node }) {
         {end}
       </p>
     );
-  const names = instances.filter((instance) => instance.health === health).map(({ name }) => displayName(name));
+  const names = instances.filter((instance) => instance.health === health).map(({ name }) => name);
   const [before, after] = t.someOf(names.length, instances.length);
   return (
     <p class="dim verdict">
       {t.agent[agent]}
       {before}
-      <b>{common.list(names.slice(0, namedMax), names.length - namedMax)}</b>
+      <b>{namesText(names, namedMax)}</b>
       {after}
       {t.state(state, names.length, dated)}
       {end}

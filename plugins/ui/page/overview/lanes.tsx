@@ -83,7 +83,7 @@ function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: Time
   const told = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);
   const note = health === "maint" && displayName(spans.find((span) => span.health === health)?.check.Notes ?? "");
   const history = outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told;
-  const caption = isOutOfDate ? common.outdates : note || history;
+  const caption = isOutOfDate ? common.outOfDateNote : note || history;
   return (
     <>
       <a class="lab" href={subject ? href([`${kind}s`, name]) : href(["events"], { about: name })}>

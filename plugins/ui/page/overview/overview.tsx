@@ -155,7 +155,7 @@ function sentencesOf(
     .reduce((last, { to }) => Math.max(last, to), Math.max(past.start, past.knownFrom));
   const calm = Date.now() - (failedAt ?? Infinity);
   const isTold = headline === clusterHeadline(cluster) || (problems.length > 0 && !needsAttention(cluster));
-  const doubtful = instances.filter(({ health, node }) => health === "ok" && warnings.outOfDate.has(node.name)).length;
+  const outOfDateCount = instances.filter(({ health, node }) => health === "ok" && warnings.outOfDate.has(node.name)).length;
   const few = degraded.length + empty.length <= sentencesMax;
   return [
     ...empty.slice(0, sentencesMax).map(({ name }) => t.noneHealthy(displayName(name))),
@@ -163,8 +163,8 @@ function sentencesOf(
     !few &&
       degraded.length > 0 &&
       (empty.length > 0 ? t.sentence(t.services(degraded.length, displayName(degraded[0]!.name), "degraded")) : t.stillServe),
-    doubtful > 0 && t.mayHaveFailed(doubtful),
-    doubtful === 0 && calm >= minute && t.calmFor(durationText(calm)),
+    outOfDateCount > 0 && t.mayHaveFailed(outOfDateCount),
+    outOfDateCount === 0 && calm >= minute && t.calmFor(durationText(calm)),
     !isTold && t.sentence(clusterHeadline(cluster)),
   ].filter((sentence) => sentence !== false);
 }

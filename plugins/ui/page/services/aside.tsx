@@ -3,7 +3,7 @@ import { useLive } from "../base/live.ts";
 import { displayName, shellQuote } from "../base/messages.ts";
 import { datacenter, isLocalDatacenter, queryText } from "../base/router.ts";
 import { Card, metaProperties, type Property, PropertyList } from "../catalog/detail.tsx";
-import { t as common } from "../catalog/messages.ts";
+import { t as common, namesText } from "../catalog/messages.ts";
 import { groupBy, type Instance, isInDns, type Service } from "../catalog/model.ts";
 import { dnsName, shortNameList } from "../catalog/repairs.tsx";
 import { Button, CopyableLine, copyText, Failure, Loading } from "../parts/parts.ts";
@@ -16,7 +16,7 @@ const healthPath = ({ name }: Service): string => `health/service/${encodeURICom
 
 function some(values: readonly string[]): string {
   const distinct = [...new Set(values)].filter(Boolean);
-  return common.list(distinct.slice(0, namedMax).map(displayName), distinct.length - namedMax);
+  return namesText(distinct, namedMax);
 }
 
 export function ServiceInfoSidebar({ service }: { service: Service }) {

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useRowCommands } from "../base/commands.ts";
-import { displayName } from "../base/messages.ts";
+import { displayName, markInvisible } from "../base/messages.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { hrefOf } from "../catalog/catalog.ts";
 import { HealthTimeline, HealthWithSince } from "../catalog/health.tsx";
@@ -123,7 +123,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
       </div>
       {outOfDateReason && (
         <p class="instance-note">
-          {common.outOfDateNode} <span lang="en">{outOfDateReason}</span>
+          {common.outOfDateNode} <span lang="en">{markInvisible(outOfDateReason)}</span>
         </p>
       )}
       <SidecarNote instance={instance} />

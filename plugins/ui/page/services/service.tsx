@@ -107,12 +107,12 @@ function LoadedTopology(props: { service: Service; catalog: Catalog }) {
 function Verdict({ service, since }: { service: Service; since: number | undefined }) {
   const { instances, health } = service;
   const { outOfDate } = useAgentWarnings();
-  const outdated = instances.filter(({ node }) => outOfDate.has(node.name)).length;
+  const outOfDateCount = instances.filter(({ node }) => outOfDate.has(node.name)).length;
   if (service.outageSince) return <p class="dim verdict">{common.outage}</p>;
-  if (health === "ok" && outdated > 0)
+  if (health === "ok" && outOfDateCount > 0)
     return (
       <p class="dim verdict">
-        <b>{common.outOfDateInstances(outdated, instances.length)}</b> {common.lastKnown}
+        <b>{common.outOfDateInstances(outOfDateCount, instances.length)}</b> {common.lastKnown}
       </p>
     );
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;

@@ -10,6 +10,7 @@ import { useStateSince } from "../catalog/history.ts";
 import { t as common } from "../catalog/messages.ts";
 import { isUnhealthy, type Node, type Service, underlyingStateOf } from "../catalog/model.ts";
 import { dnsName, maintenanceCommand, removeCommand, rerunCheckCommand } from "../catalog/repairs.tsx";
+import { useShownHealth } from "../catalog/warnings.ts";
 import { keyHref } from "../kv/address.ts";
 import { ancestorFolders } from "../kv/store/pairs.ts";
 import { useKeyNameSearch } from "../kv/worker/names.ts";
@@ -96,8 +97,10 @@ function unique<Item>(items: readonly Item[], keyOf: (item: Item) => string): It
 
 function useDestinations(): (subject: Service | Node) => Destination {
   const sinceOf = useStateSince();
+  const shownHealth = useShownHealth();
   return (subject) => {
-    const { kind, name, health } = subject;
+    const { kind, name } = subject;
+    const health = shownHealth(subject);
     const since = sinceOf(subject);
     const note =
       health === "ok"
