@@ -132,7 +132,7 @@ describe("createAgent", () => {
     });
     const { DebugConfig: shown } = await (await agent.fetch("/v1/agent/self")).json();
     assert.deepEqual([shown.RetryJoinIntervalWAN, shown.RetryJoinMaxAttemptsWAN], ["7s", 4]);
-    assert.deepEqual(shown.RetryJoinWAN, ["provider=other token=hidden", "provider=other token=hidden region=a"]);
+    assert.deepEqual(shown.RetryJoinWAN, ["provider=other token=hidden", "provider=other token=hidden region=hidden"]);
   });
 
   it("a server logs a warning when it joins another server that bootstrapped a separate cluster", async () => {
