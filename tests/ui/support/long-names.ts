@@ -63,6 +63,7 @@ export async function startSiteWithLongNames(): Promise<Site> {
   try {
     await Promise.all([
       loseMember(site),
+      addCoordinate(site),
       fillCatalog(site),
       fillAcls(site),
       fillMesh(site),
@@ -91,6 +92,15 @@ async function loseMember(site: Site): Promise<void> {
     `/v1/health/node/${lostMember}`,
     ([check]) => check?.Status === "critical",
   );
+}
+
+/** The map needs a coordinate, and an agent takes up to half a minute to report its own. */
+async function addCoordinate(site: Site): Promise<void> {
+  const { http } = site.agent.ports;
+  const Node = servers[0];
+  await until<unknown[]>(http, `/v1/health/node/${Node}`, (checks) => checks.length > 0);
+  await site.put("/v1/coordinate/update", { Node, Coord: { Vec: Array(8).fill(0), Error: 0.2, Adjustment: 0, Height: 0 } });
+  await until<{ Node: string }[]>(http, "/v1/coordinate/nodes", (all) => all.some((one) => one.Node === Node));
 }
 
 async function fillCatalog(site: Site): Promise<void> {
