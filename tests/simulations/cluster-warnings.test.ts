@@ -177,7 +177,7 @@ describe("the warnings of other agents", () => {
     const { datacenter, servers, c1 } = cluster;
     const [leader] = servers;
     const start = Number(c1.agent.cluster.self().tags["proconsul_start"]);
-    const warnings = [{ code: "run\u001b[2J rm -rf", severity: "critical", since: 1, outdatesHealth: true } as const];
+    const warnings = [{ code: "run\u001b[2J rm -rf", severity: "critical", since: 1, isHealthOutOfDate: true } as const];
     const report = encodeReport({ start, lifetime: 1e12, warnings });
     for (const from of ["c1", "stranger"]) await forge(cluster, [leader], directMessage(from, report));
 

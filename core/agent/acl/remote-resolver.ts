@@ -8,7 +8,7 @@
  *   allow                          all but "acl"             all but "acl"
  *
  * Callers can overload the servers or this agent themselves, so a failed lookup proves no outage.
- * `allow` applies only after `checkServers` has found one. Overload prolongs a cached token once.
+ * `allow` applies only after `checkAvailability` has found one. Overload prolongs a cached token once.
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
@@ -50,7 +50,7 @@ export interface RemoteResolverOptions extends CallerFactoryOptions {
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
   /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
-  readonly checkServers: () => Promise<ServerAvailability>;
+  readonly checkAvailability: () => Promise<ServerAvailability>;
   /** Returns why no server can be reached, if known. It explains a lookup that times out. */
   readonly outageCause?: () => AgentError | undefined;
 }
@@ -210,7 +210,7 @@ export class RemoteResolver implements Resolver {
   /** Lookups that fail at about the same time share one check. */
   async #availabilityAfter({ code }: AgentError): Promise<ServerAvailability> {
     if (code === "rate-limited" || code === "exhausted") return "up";
-    this.#availability ??= this.#options.checkServers().finally(() => {
+    this.#availability ??= this.#options.checkAvailability().finally(() => {
       this.#availability = undefined;
     });
     return this.#availability;

@@ -91,9 +91,9 @@ export class Client implements Role {
     this.#members = members;
     this.#servers = servers;
     const fetch = (secret: string) => store.grantsOf(secret);
-    const checkServers = () => servers.checkAvailability(config.datacenter);
+    const checkAvailability = () => servers.checkAvailability(config.datacenter);
     const outageCause = () => servers.connectionFailures()[0]?.error;
-    const resolverOptions = { ...runtime, config, fetch, checkServers, outageCause, cacheBudget };
+    const resolverOptions = { ...runtime, config, fetch, checkAvailability, outageCause, cacheBudget };
     this.acl = config.acl.isEnabled
       ? aclFromResolver(new MeasuredResolver(new RemoteResolver(resolverOptions), runtime), options.denials)
       : disabledAclApi;

@@ -28,7 +28,7 @@ import type { Millis } from "../../types/ids.ts";
 import { isRecoveryToken } from "../acl/acl.ts";
 import { isConsulAgentRole } from "../members/servers.ts";
 import type { Role } from "../role.ts";
-import { describeReportedWarning, outdatesHealth, type ReportedWarning, toReportedWarnings } from "./report.ts";
+import { describeReportedWarning, makesHealthOutOfDate, type ReportedWarning, toReportedWarnings } from "./report.ts";
 import { isServer, ReportSender, reportsWarnings } from "./report-sender.ts";
 import { ReportTable } from "./report-table.ts";
 import { encodeList, encodeNode, listCall, ownCall } from "./wire.ts";
@@ -130,7 +130,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     if (!authorizer.allows("agent", "read", node))
       return withoutDetails(node, config.server, toReportedWarnings(current, config.server));
 
-    const outOfDateReason = current.find((warning) => outdatesHealth(warning, config.server))?.summary ?? "";
+    const outOfDateReason = current.find((warning) => makesHealthOutOfDate(warning, config.server))?.summary ?? "";
     return { node, isServer: config.server, outOfDateReason, warnings: current };
   }
 
@@ -183,7 +183,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
 }
 
 function withoutDetails(node: string, isServer: boolean, reported: readonly ReportedWarning[]): NodeWarnings {
-  const reason = reported.find((warning) => warning.outdatesHealth);
+  const reason = reported.find((warning) => warning.isHealthOutOfDate);
   const outOfDateReason = reason === undefined ? "" : describeReportedWarning(reason).summary;
   return { node, isServer, outOfDateReason, warnings: reported.map(describeReportedWarning) };
 }

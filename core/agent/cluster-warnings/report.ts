@@ -22,8 +22,8 @@ export interface ReportedWarning {
   readonly code: string;
   readonly severity: Severity;
   readonly since: EpochMillis;
-  /** See {@link outdatesHealth}. */
-  readonly outdatesHealth: boolean;
+  /** See {@link makesHealthOutOfDate}. */
+  readonly isHealthOutOfDate: boolean;
 }
 
 /** With these limits, a report fits into a direct message that is relayed. */
@@ -33,19 +33,20 @@ const codeLengthMax = 80;
 export const sinceMax: EpochMillis = 2 ** 43;
 
 /** Whether the catalog may have old results of the agent's checks because of this warning. */
-export function outdatesHealth(warning: Warning, isServer: boolean): boolean {
+export function makesHealthOutOfDate(warning: Warning, isServer: boolean): boolean {
   return isOrHides(warning, catalogSyncFailing) || (!isServer && isOrHides(warning, serversUnreachable));
 }
 
-/** Keeps one warning of each code. Those that outdate the health data come first. */
+/** Keeps one warning of each code. Those that make the health data out of date come first. */
 export function toReportedWarnings(warnings: readonly Warning[], isServer: boolean): readonly ReportedWarning[] {
   const byCode = new Map<string, ReportedWarning>();
   for (const warning of warnings) {
     const { severity, since } = warning;
     const code = sanitizeCode(warning.code);
-    if (!byCode.has(code)) byCode.set(code, { code, severity, since, outdatesHealth: outdatesHealth(warning, isServer) });
+    if (!byCode.has(code))
+      byCode.set(code, { code, severity, since, isHealthOutOfDate: makesHealthOutOfDate(warning, isServer) });
   }
-  return [...byCode.values()].sort((a, b) => Number(b.outdatesHealth) - Number(a.outdatesHealth));
+  return [...byCode.values()].sort((a, b) => Number(b.isHealthOutOfDate) - Number(a.isHealthOutOfDate));
 }
 
 /** Adds the fixed texts that this agent has for the code. */
@@ -64,10 +65,10 @@ export function describeReportedWarning({ code, severity, since }: ReportedWarni
 }
 
 export function encodeReport({ start, lifetime, warnings }: WarningReport): Bytes {
-  const rows = warnings.slice(0, warningsPerReportMax).map(({ code, severity, since, outdatesHealth }) => ({
+  const rows = warnings.slice(0, warningsPerReportMax).map(({ code, severity, since, isHealthOutOfDate }) => ({
     C: code,
     Crit: severity === "critical",
-    Old: outdatesHealth,
+    Old: isHealthOutOfDate,
     T: Math.floor(since),
   }));
   return encode({ Start: start, Lifetime: Math.ceil(lifetime), Warnings: rows });
@@ -91,7 +92,7 @@ function decodeWarning(value: Value): ReportedWarning {
     code: sanitizeCode(fields.text("C")),
     severity: fields.flag("Crit") ? "critical" : "warning",
     since: fields.unsigned("T", sinceMax),
-    outdatesHealth: fields.flag("Old"),
+    isHealthOutOfDate: fields.flag("Old"),
   };
 }
 

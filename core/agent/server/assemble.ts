@@ -239,9 +239,9 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { primaryDatacenter: primary } = config.acl;
   const fetch = (secret: string) =>
     fetchGrants((call, how) => datacenters.store(primary).call(call, { ...how, datacenter: primary }), secret, config.datacenter);
-  const checkServers = () => datacenters.checkAvailability(primary);
+  const checkAvailability = () => datacenters.checkAvailability(primary);
   const resolver = config.acl.isEnabled
-    ? new MeasuredResolver(serverResolver({ ...runtime, config, catalog, store, fetch, checkServers, cacheBudget }), runtime)
+    ? new MeasuredResolver(serverResolver({ ...runtime, config, catalog, store, fetch, checkAvailability, cacheBudget }), runtime)
     : undefined;
   const acl = resolver === undefined ? disabledAclApi : aclFromResolver(resolver, denials);
   const aclStore = resolver && new AclStore({ clock, crypto, config, catalog, store, resolver, acl, cacheBudget });

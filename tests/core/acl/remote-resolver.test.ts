@@ -38,7 +38,7 @@ function resolving(more: Partial<AclConfig> = {}) {
       return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
     return given === secret ? structuredClone(servers.grants) : undefined;
   };
-  const checkServers = async () => {
+  const checkAvailability = async () => {
     servers.checkCount++;
     await settle();
     return servers.availability === "silence" ? new Promise<never>(() => {}) : servers.availability;
@@ -47,7 +47,7 @@ function resolving(more: Partial<AclConfig> = {}) {
   const cacheBudget = new CacheBudget({ clock });
   cacheBudget.start();
   const metrics = new CountedMetrics();
-  const resolver = new RemoteResolver({ clock, metrics, crypto: webCrypto, config, fetch, checkServers, cacheBudget });
+  const resolver = new RemoteResolver({ clock, metrics, crypto: webCrypto, config, fetch, checkAvailability, cacheBudget });
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(

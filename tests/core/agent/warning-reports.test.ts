@@ -19,7 +19,7 @@ import type { Warning } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { root } from "../../support/system.ts";
 
-const reported: ReportedWarning = { code: "a", severity: "warning", since: 1, outdatesHealth: false };
+const reported: ReportedWarning = { code: "a", severity: "warning", since: 1, isHealthOutOfDate: false };
 const member = (name: string, tags = {}): Member => standaloneMember(name, "10.0.0.1", 8301, tags);
 const server = (name: string): Member => member(name, { role: "consul", [warningsTag]: "1" });
 
@@ -73,19 +73,19 @@ describe("reports of warnings", () => {
   });
 
   it("health data is out of date if the sync fails, or if a client agent reaches no server", () => {
-    const outdates = (one: Warning, isServer: boolean) => toReportedWarnings([one], isServer)[0]?.outdatesHealth;
-    assert.equal(outdates(warning("token", [catalogSyncFailing.code]), true), true);
-    assert.equal(outdates(warning(serversUnreachable.code), false), true);
-    assert.equal(outdates(warning(serversUnreachable.code), true), false);
-    assert.equal(outdates(warning("other"), false), false);
+    const isOutOfDate = (one: Warning, isServer: boolean) => toReportedWarnings([one], isServer)[0]?.isHealthOutOfDate;
+    assert.equal(isOutOfDate(warning("token", [catalogSyncFailing.code]), true), true);
+    assert.equal(isOutOfDate(warning(serversUnreachable.code), false), true);
+    assert.equal(isOutOfDate(warning(serversUnreachable.code), true), false);
+    assert.equal(isOutOfDate(warning("other"), false), false);
   });
 
-  it("a report of many long codes fits into 700 bytes, and keeps the one that outdates the health data", () => {
+  it("a report of many long codes fits into 700 bytes, and keeps the one that makes the health data out of date", () => {
     const many = Array.from({ length: 50 }, (_, at) => warning(`${at}`.padEnd(300, "é")));
     const warnings = toReportedWarnings([...many, warning("last".padEnd(300, "x"), [catalogSyncFailing.code])], false);
     const payload = encodeReport({ start: 1.8e9, lifetime: 175_000, warnings });
     assert.ok(payload.length <= 700, `${payload.length}`);
-    assert.equal(decodeReport(payload)?.warnings[0]?.outdatesHealth, true);
+    assert.equal(decodeReport(payload)?.warnings[0]?.isHealthOutOfDate, true);
   });
 
   it("a server ignores a malformed report, and keeps the one before", () => {

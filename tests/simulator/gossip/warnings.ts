@@ -12,7 +12,7 @@ import { GossipWorld } from "./world.ts";
 
 const serverCount = 3;
 const phaseTimeMax: Millis = 300_000;
-const warning: ReportedWarning = { code: serversUnreachable.code, severity: "critical", since: 1.8e12, outdatesHealth: true };
+const warning: ReportedWarning = { code: serversUnreachable.code, severity: "critical", since: 1.8e12, isHealthOutOfDate: true };
 
 export interface Phase {
   readonly name: string;

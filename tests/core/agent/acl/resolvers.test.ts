@@ -49,7 +49,7 @@ function serverWith(more: Partial<AclConfig>) {
     metrics: noMetrics,
     config: { datacenter: "dc1", acl },
     fetch: async () => grantsWith([]),
-    checkServers: async () => "down",
+    checkAvailability: async () => "down",
   });
   return { fixture, state, resolver };
 }
