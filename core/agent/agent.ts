@@ -155,6 +155,8 @@ export class Agent implements AgentApi {
   readonly #plugins: PluginHost;
   readonly #metrics: AgentMetrics;
   readonly #warningReporter: WarningReporter;
+  /** The periodic tasks that have failed since their last success. Each is logged once. */
+  readonly #loggedFailures = new Set<string>();
   readonly #pauses: PauseDetector;
   #config: AgentConfig;
   #reloading: Promise<unknown> = Promise.resolve();
@@ -692,8 +694,19 @@ export class Agent implements AgentApi {
 
   /** Called once a second. */
   #onSecond(): void {
-    this.#emitMetrics();
-    this.#updateWarnings();
+    this.#attempt("Failed to update the metrics", () => this.#emitMetrics());
+    this.#attempt("Failed to update the warnings", () => this.#updateWarnings());
+  }
+
+  /** An error must stop neither the other periodic tasks nor the next run of this one. */
+  #attempt(failure: string, task: () => void): void {
+    try {
+      task();
+      this.#loggedFailures.delete(failure);
+    } catch (error) {
+      if (!this.#loggedFailures.has(failure)) this.#logger.log("error", failure, { error: messageOf(error) });
+      this.#loggedFailures.add(failure);
+    }
   }
 
   #emitMetrics(): void {
@@ -728,7 +741,10 @@ export class Agent implements AgentApi {
 
   #onMember(member: Member): void {
     // This also covers `consul join`, at this agent or at another one.
-    if (member.status === "alive" && member.name !== this.#config.nodeName) this.#dependencies.onJoined?.();
+    if (member.status === "alive" && member.name !== this.#config.nodeName) {
+      this.clusterWarnings.onJoined();
+      this.#dependencies.onJoined?.();
+    }
     if (member.status === "alive") this.hooks.notify("memberJoined", member);
     else if (member.status === "failed") this.hooks.notify("memberFailed", member);
     else if (member.status === "left") this.hooks.notify("memberLeft", member);

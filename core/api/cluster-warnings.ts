@@ -20,6 +20,8 @@ export interface ClusterWarningList {
   readonly nodes: readonly NodeWarnings[];
   /** The agents that report no warnings, because they run Consul or an earlier release. */
   readonly unsupported: readonly string[];
+  /** The agents that have had no time to report, because the server has just started or joined. */
+  readonly pending: readonly string[];
   /** The agents whose warnings could not be read. */
   readonly unknown: readonly string[];
   /** The reason for `unknown`, or "" if that is empty. */

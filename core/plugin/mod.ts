@@ -86,7 +86,7 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 // Warnings.
 
 export { certExpiryWarningWindow } from "../types/thresholds.ts";
-export { noLeader } from "../warnings/network.ts";
+export { leaderOutages } from "../warnings/network.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 
 // Bytes, text and JSON.

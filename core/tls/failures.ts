@@ -15,6 +15,8 @@ interface TlsUse {
   readonly usesTls: boolean;
   /** True if the agent's certificate is one that the servers have issued. */
   readonly usesAutoEncrypt?: boolean;
+  /** What the server announces in gossip. Undefined if that is unknown. */
+  readonly serverOffersTls?: boolean | undefined;
 }
 
 /** The first match counts. The adapters word these errors as Go does, except for a wrong name. */
@@ -31,7 +33,10 @@ const typesByText: readonly (readonly [RegExp, WarningType])[] = [
  * `error` is that of a connection on which the server has sent no response. Returns undefined if it
  * has nothing to do with TLS, such as a timeout.
  */
-export function tlsWarningFor(error: unknown, { usesTls, usesAutoEncrypt }: TlsUse): WarningType | undefined {
+export function tlsWarningFor(error: unknown, { usesTls, usesAutoEncrypt, serverOffersTls }: TlsUse): WarningType | undefined {
+  // Something else closes such a connection, such as a proxy that cannot reach the server.
+  if (!usesTls && serverOffersTls === false) return undefined;
+
   const type = classify(error, usesTls);
   // The CA of such a certificate is in the catalog, which a restarted server may not have yet.
   return type === certificateRefused && usesAutoEncrypt ? autoEncryptRefused : type;

@@ -96,8 +96,9 @@ export const serverCertificateExpired: WarningType = {
 export const tlsMismatch: WarningType = {
   code: "tls-mismatch",
   severity: "warning",
-  summary: "A server closes each new connection, probably because only one side uses TLS.",
-  remedy: "Give all agents the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt.",
+  summary: "A server's port closes each new connection. Either only one side uses TLS, or a proxy cannot reach that server.",
+  remedy:
+    "Give all agents the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt. If they have them, check any proxy in front of the server port.",
   delay: misconfigurationDelay,
 };
 
@@ -290,14 +291,23 @@ export const datacenterUnreachable: WarningType = {
 
 // The servers, as a client agent sees them.
 
-const tlsFailures = [tlsUnknownCa, tlsWrongName, serverCertificateExpired, tlsMismatch, certificateRefused];
+const tlsFailures = [
+  certificateExpired,
+  certificateNotYetValid,
+  tlsUnknownCa,
+  tlsWrongName,
+  serverCertificateExpired,
+  tlsMismatch,
+  certificateRefused,
+];
+const joinRefusals = [gossipKeyMismatch, wrongDatacenter, nodeIdConflict];
 
 export const noKnownServers: WarningType = {
   code: "no-known-servers",
   severity: "critical",
   summary: "The agent knows no running server, so its requests fail and its health data is out of date.",
   remedy: "Start the servers, and list their addresses in retry_join or run `consul join ADDRESS`.",
-  causedBy: [gossipKeyMismatch, wrongDatacenter, nodeIdConflict, joinFailing],
+  causedBy: [...joinRefusals, joinFailing, discoveryFailing],
 };
 
 export const serversUnreachable: WarningType = {
@@ -326,6 +336,9 @@ export const peerUnreachable: WarningType = {
   delay: failureDetectionDelay,
 };
 
+/** The problems that can keep a server from other servers that are running. */
+export const peerFailures = [gossipUnreachable, nodeNameConflict, serverPortUnreachable, peerUnreachable, ...tlsFailures];
+
 export const leaderUnreachable: WarningType = {
   code: "leader-unreachable",
   severity: "critical",
@@ -340,7 +353,7 @@ export const bootstrapWaiting: WarningType = {
   summary: "This server has no leader, because it still waits for other servers to bootstrap the cluster or to add it.",
   remedy: "Start as many servers as bootstrap_expect says, with the same value on each, and join them with retry_join.",
   delay: electionDelay,
-  causedBy: [gossipKeyMismatch, wrongDatacenter, joinFailing, serverPortUnreachable, peerUnreachable, ...tlsFailures],
+  causedBy: [...joinRefusals, joinFailing, discoveryFailing, ...peerFailures],
 };
 
 export const voteRefused: WarningType = {
@@ -356,8 +369,11 @@ export const noLeader: WarningType = {
   summary: "The cluster has no leader, so writes fail.",
   remedy: "Start the servers that are down. If a majority is lost for good, follow the guide to outage recovery.",
   delay: electionDelay,
-  causedBy: [serversUnreachable, bootstrapWaiting, voteRefused, serverCannotWrite],
+  causedBy: [serversUnreachable, bootstrapWaiting, voteRefused, serverCannotWrite, ...joinRefusals],
 };
+
+/** The problems with which all requests that need a leader fail. */
+export const leaderOutages = [serversUnreachable, noLeader, leaderUnreachable];
 
 export const serverDown: WarningType = {
   code: "server-down",
@@ -374,5 +390,5 @@ export const catalogSyncFailing: WarningType = {
   remedy: "Fix the error that the cause names. The agent keeps trying.",
   // The longest time until the next attempt in a small cluster.
   delay: 30_000,
-  causedBy: [serversUnreachable, noLeader, leaderUnreachable, agentTokenInvalid, nodeNameConflict],
+  causedBy: [...leaderOutages, agentTokenInvalid, nodeNameConflict, nodeIdConflict],
 };

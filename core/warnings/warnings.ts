@@ -35,7 +35,8 @@ export interface WarningType {
   readonly expiresAfter?: Millis;
   /**
    * The problems that can cause this one. While one of them is listed, this one is not. They should
-   * have shorter delays, so that they appear first.
+   * have shorter delays, so that they appear first. The cause of a cause counts only while the
+   * problem between the two is raised, too.
    */
   readonly causedBy?: readonly WarningType[];
 }
@@ -72,8 +73,10 @@ export const noWarnings: WarningSink = { raise() {}, clear() {} };
 
 /** Longer than an election, or than the restart of another agent. */
 export const defaultWarningDelay: Millis = 15_000;
+/** Further subjects of a type are only counted, in the cause of the last one that is listed. */
+export const listedSubjectsMax = 16;
 /** Further subjects of a type are ignored, because peers may choose them. */
-export const subjectsPerWarningMax = 16;
+export const subjectsPerWarningMax = 1000;
 const causeLengthMax = 1000;
 const subjectLengthMax = 200;
 
@@ -99,7 +102,8 @@ export class Warnings implements WarningSink {
     const now = this.#clock.monotonic();
     const bySubject = this.#raised.get(type.code) ?? new Map<string, RaisedWarning>();
     this.#raised.set(type.code, bySubject);
-    deleteExpired(bySubject, now);
+    const known = bySubject.get(subject);
+    if (known !== undefined && hasExpired(known, now)) bySubject.delete(subject);
 
     const earlier = bySubject.get(subject);
     if (earlier === undefined && bySubject.size >= subjectsPerWarningMax) return;
@@ -124,21 +128,31 @@ export class Warnings implements WarningSink {
   list(): readonly Warning[] {
     const lasting = this.#lasting();
     const types = [...new Map(lasting.map(({ type }) => [type.code, type])).values()];
-    const rootCauses = lasting.filter(({ type }) => !types.some((other) => isCausedBy(type, other)));
+    const rootCauses = lasting.filter(({ type }) => !types.some((other) => this.#hides(other, type)));
 
     const warnings = rootCauses.map((raised) => {
-      const consequences = types.filter((other) => isCausedBy(other, raised.type));
+      const consequences = types.filter((other) => this.#hides(raised.type, other));
       return toWarning(raised, consequences);
     });
     return warnings.sort(byImportance);
+  }
+
+  /** Whether raised problems form a chain of causes from `root` to `type`. */
+  #hides(root: WarningType, type: WarningType): boolean {
+    return (type.causedBy ?? []).some(({ code }) => {
+      if (code === root.code) return true;
+      const [between] = this.#raised.get(code)?.values() ?? [];
+      return between !== undefined && this.#hides(root, between.type);
+    });
   }
 
   #lasting(): readonly RaisedWarning[] {
     const now = this.#clock.monotonic();
     const lasting: RaisedWarning[] = [];
     for (const bySubject of this.#raised.values()) {
-      deleteExpired(bySubject, now);
-      for (const raised of bySubject.values()) if (hasLasted(raised, now)) lasting.push(raised);
+      for (const raised of bySubject.values()) if (hasExpired(raised, now)) bySubject.delete(raised.subject);
+      const ofType = [...bySubject.values()].filter((raised) => hasLasted(raised, now));
+      lasting.push(...limitSubjects(ofType));
     }
     return lasting;
   }
@@ -154,10 +168,18 @@ export function isPluginCode(code: string): boolean {
   return code.includes(".");
 }
 
-function deleteExpired(bySubject: Map<string, RaisedWarning>, now: Millis): void {
-  for (const { type, subject, lastRaisedAt } of bySubject.values()) {
-    if (type.expiresAfter !== undefined && now - lastRaisedAt >= type.expiresAfter) bySubject.delete(subject);
-  }
+function hasExpired({ type, lastRaisedAt }: RaisedWarning, now: Millis): boolean {
+  return type.expiresAfter !== undefined && now - lastRaisedAt >= type.expiresAfter;
+}
+
+function limitSubjects(ofType: readonly RaisedWarning[]): readonly RaisedWarning[] {
+  if (ofType.length <= listedSubjectsMax) return ofType;
+
+  const last = ofType[listedSubjectsMax - 1] as RaisedWarning;
+  const bound = ofType.length < subjectsPerWarningMax ? "" : "at least ";
+  const suffix = ` (and ${bound}${ofType.length - listedSubjectsMax} more)`;
+  const cause = oneLine(last.cause, causeLengthMax - suffix.length) + suffix;
+  return [...ofType.slice(0, listedSubjectsMax - 1), { ...last, cause }];
 }
 
 function hasLasted({ type, firstRaisedAt, lastRaisedAt }: RaisedWarning, now: Millis): boolean {
@@ -165,7 +187,10 @@ function hasLasted({ type, firstRaisedAt, lastRaisedAt }: RaisedWarning, now: Mi
   return lastSeenAt - firstRaisedAt >= (type.delay ?? defaultWarningDelay);
 }
 
-/** Types refer to each other as constants, so they cannot form a cycle. */
+/**
+ * Whether `candidate` can cause `type`, directly or through others. Types refer to each other as
+ * constants, so they cannot form a cycle.
+ */
 export function isCausedBy(type: WarningType, candidate: Pick<WarningType, "code">): boolean {
   return (type.causedBy ?? []).some((cause) => cause.code === candidate.code || isCausedBy(cause, candidate));
 }

@@ -239,7 +239,7 @@ describe("consul doctor", () => {
       node("s2", { Code: "disk-low", Cause: "1 GiB is free." }),
       { ...node("self", { Code: "own-code" }), Local: true },
     ];
-    const body = JSON.stringify({ Nodes, Unsupported: ["old"], Unknown: ["s3"], Error: "It did not answer" });
+    const body = JSON.stringify({ Nodes, Unsupported: ["old"], Pending: ["new"], Unknown: ["s3"], Error: "It did not answer" });
     const doctor = (skip: string) =>
       throughProxy(agent, [skip], (path) => (path.includes("/members/warnings") ? [200, body] : undefined));
 
@@ -248,6 +248,7 @@ describe("consul doctor", () => {
     assert.match(stdout, /^WARNING \(disk-low\): At s2: It is wrong\. 1 GiB is free\.\n {2}Fix it\.$/m);
     assert.match(stdout, /^WARNING \(agents\): The warnings of s3 are unknown\. It did not answer$/m);
     assert.match(stdout, /^Not checked: The warnings of old,/m);
+    assert.match(stdout, /^Not checked: The warnings of new are not known yet,/m);
     assert.match(stdout, /^3 problems found/m);
     assert.match((await doctor(`${insecure},disk-low,cut-off`)).stdout, /^2 problems found/m);
     assert.match((await doctor(`${insecure},agents`)).stdout, /^No problems found/m);
@@ -266,11 +267,12 @@ describe("consul doctor", () => {
     await finds(server, ["web"], /^No problems found/m);
 
     const Nodes = [{ Node: "app", OutOfDateReason: "It is cut off.", Warnings: [] }];
-    const body = JSON.stringify({ Nodes, Unsupported: [], Unknown: [], Error: "" });
+    const body = JSON.stringify({ Nodes, Unsupported: [], Pending: ["app"], Unknown: [], Error: "" });
     const outdated = await throughProxy(server, ["web"], (path) =>
       path.includes("/members/warnings") ? [200, body] : undefined,
     );
     assert.match(outdated.stdout, /^CRITICAL \(service\): The health data of app is out of date\. It is cut off\.$/m);
+    assert.match(outdated.stdout, /^Not checked: The warnings of app are not known yet,/m);
 
     const unasked = await throughProxy(server, ["web"], (path) => (path.includes("/agent/on/") ? [504, "no answer"] : undefined));
     assert.match(unasked.stdout, /^WARNING \(service\): The checks could not be compared with the agent of app: no answer$/m);
@@ -286,11 +288,23 @@ describe("consul doctor", () => {
       { Node: "cut-off", OutOfDateReason: "It is cut off.", Warnings: [] },
       { Node: "other", OutOfDateReason: "", Warnings: [{ Code: "disk-low" }] },
     ];
-    const body = JSON.stringify({ Nodes, Unsupported: [], Unknown: [], Error: "" });
+    const body = JSON.stringify({ Nodes, Unsupported: [], Pending: [], Unknown: [], Error: "" });
     const { stdout } = await throughProxy(agent, ["web"], (path) =>
       path.includes("/members/warnings") ? [200, body] : undefined,
     );
     assert.match(stdout, /^Not checked: Whether the catalog lacks instances at cut-off, denied, /m);
+  });
+
+  it("`consul doctor` names a server by its address if gossip does not know its ID", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [insecure], /^No problems found/m);
+    const gone = { ID: "gone", Node: "(unknown)", Address: "10.0.0.3:8300", Voter: true, Healthy: false, SerfStatus: "none" };
+    const { stdout } = await throughProxy(agent, [insecure], (path, body) => {
+      if (!/raft\/configuration|autopilot\/health/.test(path)) return undefined;
+      const real = JSON.parse(body);
+      return [200, JSON.stringify({ ...real, Servers: [...real.Servers, gone] })];
+    });
+    assert.match(stdout, /Failed: 10\.0\.0\.3:8300\. Gossip knows no member with the Raft ID of 10\.0\.0\.3:8300\./);
   });
 
   it("`consul doctor` does not take an unrelated critical warning for the cause of an outage", async (test) => {

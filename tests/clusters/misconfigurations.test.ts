@@ -337,6 +337,33 @@ const misconfigurations: readonly Misconfiguration[] = [
     start: (machine) => machine.start({ ...autoEncrypt, tokens: {} }),
   },
   {
+    mistake: "auto_encrypt and a server that does not allow it",
+    code: "auto-encrypt-failing",
+    cause: /AllowTLS must be enabled/,
+    remedy: /auto_encrypt\.allow_tls/,
+    async start(machine, { management }) {
+      const server = await machine.startWithOwnServer(async () => ({ connect: { enabled: true } }));
+      const settings = { retry_join: [server.address], tokens: { agent: management } };
+      await machine.start({ ...settings, ...autoEncrypt });
+      return () => machine.start(settings);
+    },
+  },
+  {
+    mistake: "an HTTPS port and no certificate",
+    code: "https-certificate-missing",
+    severity: "warning",
+    cause: /cert_file and key_file are not set/,
+    remedy: /turn off ports\.https/,
+    async start(machine, { management }) {
+      const plain = { verify_outgoing: false, verify_server_hostname: false };
+      const server = await machine.startWithOwnServer(async () => plain);
+      const https = { ...plain, ports: { https: 8501 }, addresses: { https: machine.address } };
+      const settings = { ...https, retry_join: [server.address], tokens: { agent: management } };
+      await machine.start({ ...settings, ...withoutCertificate });
+      return () => machine.start(settings);
+    },
+  },
+  {
     mistake: "no TLS",
     code: "tls-mismatch",
     cause: /closed the connection without a response/,

@@ -18,6 +18,7 @@ import { randomContract } from "../contract/random.ts";
 import { streamsContract } from "../contract/streams.ts";
 import { telemetryContract } from "../contract/telemetry.ts";
 import { tlsContract } from "../contract/tls.ts";
+import { warningsContract } from "../contract/warnings.ts";
 import { World } from "../simulator/world.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { otherLoopback } from "../support/system.ts";
@@ -71,6 +72,7 @@ httpClientContract(real);
 httpServerContract(real, process.platform === "win32" ? `\\\\.\\pipe\\${crypto.randomUUID()}` : join(folder, "http.sock"));
 telemetryContract();
 logFollowContract(real);
+warningsContract(name, real.runtime.warnings, real.runtime.warnings);
 compressionContract("node-api", compression);
 
 const world = new World("contract");

@@ -67,7 +67,7 @@ describe("the warnings of other agents", () => {
   simulated("every agent lists a client's warning without its texts, until it is cleared", async (cluster) => {
     const { datacenter, servers, c1, c2 } = cluster;
     const [leader] = servers;
-    assert.deepEqual(await listAt(c2), { nodes: [], unsupported: [], unknown: [], error: "", isFiltered: false });
+    assert.deepEqual(await listAt(c2), { nodes: [], unsupported: [], pending: [], unknown: [], error: "", isFiltered: false });
 
     c1.agent.warnings.raise(trouble, "Private.");
     await sleep(datacenter.world, 5000);
@@ -81,6 +81,35 @@ describe("the warnings of other agents", () => {
     c1.agent.warnings.clear(trouble);
     await sleep(datacenter.world, 5000);
     assert.deepEqual((await listAt(leader)).nodes, []);
+  });
+
+  simulated("a restarted server lists clients as pending until they have had time to report", async (cluster) => {
+    const { datacenter, servers, c1 } = cluster;
+    const [, { host, agent }] = servers;
+    c1.agent.warnings.raise(trouble, "Private.");
+    host.crash("process");
+    await sleep(datacenter.world, 60_000);
+    host.restart();
+    const again = await datacenter.start(host, agent.config.nodeName);
+    while (again.agent.cluster.members("lan").length < 5) await sleep(datacenter.world, 10);
+
+    assert.deepEqual((await listAt(again)).pending, ["c1", "c2"]);
+    await sleep(datacenter.world, 5000);
+    assert.deepEqual([await hasTrouble("c1", again), (await listAt(again)).pending], [true, ["c2"]]);
+    await sleep(datacenter.world, 5000);
+    assert.deepEqual((await listAt(again)).pending, []);
+  });
+
+  it("a client agent lists the other clients as pending while its server has just started", async () => {
+    const datacenter = new Datacenter(1);
+    const run = async (): Promise<void> => {
+      await datacenter.start(datacenter.host(), "s1", { bootstrap: true });
+      const c1 = await datacenter.start(datacenter.host(), "c1", { server: false });
+      await datacenter.start(datacenter.host(), "c2", { server: false });
+      await sleep(datacenter.world, 3000);
+      assert.deepEqual((await listAt(c1)).pending, ["c2"]);
+    };
+    await datacenter.world.run(run());
   });
 
   simulated("a client's warnings change neither its health status nor its tags", async ({ datacenter, servers, c1 }) => {

@@ -22,6 +22,8 @@ type Rule = (from: string, to: Address) => boolean;
 class Cluster extends Datacenter {
   dropsTcp: Rule = () => false;
   dropsUdp: Rule = () => false;
+  /** Where a connection really arrives. */
+  redirect = (to: Address): Address => to;
   readonly #connections: { readonly from: string; readonly to: Address; readonly stream: ByteStream }[] = [];
 
   override async start(host: SimHost, name: string, settings: object = {}): Promise<Machine> {
@@ -44,6 +46,11 @@ class Cluster extends Datacenter {
   resetDroppedConnections(): void {
     const error = new AgentError("connection-closed", { message: "connection reset by peer" });
     for (const { from, to, stream } of this.#connections) if (this.dropsTcp(from, to)) stream.abort(error);
+  }
+
+  /** Discards all further data on the connections that `dropsTcp` would no longer allow. */
+  silenceDroppedConnections(): void {
+    for (const { from, to, stream } of this.#connections) if (this.dropsTcp(from, to)) stream.write = () => true;
   }
 
   /** Tells an agent of members that have left, so that it uses the intervals of a large cluster. */
@@ -103,7 +110,7 @@ class Cluster extends Datacenter {
         ...streams,
         connect: async (to, options) => {
           if (!this.dropsTcp(address, to)) {
-            const stream = await streams.connect(to, options);
+            const stream = await streams.connect(this.redirect(to), options);
             this.#connections.push({ from: address, to, stream });
             return stream;
           }
@@ -340,8 +347,39 @@ describe("the server port", () => {
     const [, follower] = await cluster.found();
     cluster.dropsTcp = (from, to) => [from, to.host].includes(follower.host.address) && to.port === 8300;
     const again = await cluster.restart(follower);
-    assert.equal((await cluster.expectFinally(again, "peer-unreachable", 45 * second)).severity, "critical");
+    assert.equal((await cluster.expectFinally(again, "peer-unreachable", 20 * second)).severity, "critical");
+    await sleep(cluster.world, minute);
+    assert.deepEqual(cluster.loggedCodes(again.agent), ["peer-unreachable"]);
     await assert.rejects(put(again.agent, "k", "v"), { message: /^rpc error getting client: no connection to the server/ });
+  });
+
+  for (const role of ["leader", "follower"])
+    simulated(`a running ${role} that a firewall cuts off lists peer-unreachable, and never no-leader`, async (cluster) => {
+      const [leader, follower] = await cluster.found();
+      const machine = role === "leader" ? leader : follower;
+      cluster.dropsTcp = (from, to) => [from, to.host].includes(machine.host.address) && to.port === 8300;
+      cluster.silenceDroppedConnections();
+      await sleep(cluster.world, 2 * minute);
+      assert.deepEqual(cluster.loggedCodes(machine.agent), ["peer-unreachable"]);
+    });
+
+  simulated("a server that leaves drops its warnings about the other servers", async (cluster) => {
+    const [, leaving, other] = await cluster.found();
+    cluster.dropsTcp = (from, to) => from === leaving.host.address && to.host === other.host.address && to.port === 8300;
+    cluster.resetDroppedConnections();
+    await cluster.expectFinally(leaving, "peer-unreachable", minute);
+    await leaving.agent.leave();
+    await cluster.expectCleared(leaving, 2 * second);
+  });
+
+  simulated("a client agent does not blame TLS for a proxy that closes connections, if nobody uses TLS", async (cluster) => {
+    const server = await cluster.start(cluster.host(), "s1", { bootstrap: true });
+    const proxy = cluster.host();
+    const at = { host: proxy.address, port: 8300 };
+    await proxy.runtime.streams.listen(at, (stream) => void stream.closeWrite());
+    cluster.redirect = (to) => (to.host === server.host.address && to.port === 8300 ? at : to);
+    const client = await cluster.client("c1", { retry_join: [server.host.address] });
+    assert.match((await cluster.expect(client, "servers-unreachable", 45 * second)).cause, /closed the connection/);
   });
 });
 
@@ -357,6 +395,17 @@ describe("leadership", () => {
     await assert.rejects(get(client.agent, "k"), { message: "rpc error making call: No cluster leader" });
     await cluster.restart(others[0]);
     for (const machine of [again, client]) await cluster.expectCleared(machine, minute);
+  });
+
+  simulated("a failed connection to one server does not hide that a majority is down", async (cluster) => {
+    const [survivor, ...others] = await cluster.found();
+    const replica = await cluster.start(cluster.host(), "replica", { read_replica: true });
+    await sleep(cluster.world, 20 * second);
+    for (const { host } of others) host.crash("power");
+    cluster.dropsTcp = (from, to) => from === survivor.host.address && to.host === replica.host.address && to.port === 8300;
+    cluster.resetDroppedConnections();
+    await sleep(cluster.world, 2 * minute);
+    assert.deepEqual(codesOf(survivor.agent), ["no-leader", "peer-unreachable"]);
   });
 
   simulated("servers list bootstrap-waiting until the last expected one starts", async (cluster) => {

@@ -1,7 +1,7 @@
 /** Whole agents raise a warning for each lasting problem of their own, and clear it afterwards. */
 import type { Agent, AgentDependencies } from "../../core/agent/agent.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
-import type { InternalPlugin } from "../../core/plugin/plugin.ts";
+import { gaugeEmitters, type InternalPlugin } from "../../core/plugin/plugin.ts";
 import { leaderRoutines } from "../../core/plugin/server.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { WarningRelay } from "../../core/warnings/relay.ts";
@@ -231,6 +231,19 @@ scenario("an agent lists the warnings that the adapters of its runtime raise", a
   await scene.untilListed(agent, ["log-output-failing"]);
   warnings.clear(logOutputFailing);
   assert.deepEqual(codesOf(agent), []);
+});
+
+scenario("an agent logs an error in its metrics once, and goes on reporting its warnings", async (scene) => {
+  let isBroken = false;
+  const emit = () => assert.ok(!isBroken, "the gauge is broken");
+  const plugin: InternalPlugin = { kind: "internal", name: "gauges", setup: ({ extend }) => extend(gaugeEmitters, emit) };
+  const { host, agent } = await scene.single({}, { plugins: [plugin] });
+  isBroken = true;
+  await sleep(scene.world, 5 * second);
+  agent.warnings.raise({ ...logOutputFailing, delay: 0 }, "no space left");
+  await sleep(scene.world, 2 * second);
+  const countLines = (text: string) => scene.logs.get(host.address)?.filter((line) => line.includes(text)).length;
+  assert.deepEqual([countLines("the gauge is broken"), countLines("code=log-output-failing")], [1, 1]);
 });
 
 scenario("plugin-errors is listed while a plugin keeps throwing errors, but not after one", async (scene) => {

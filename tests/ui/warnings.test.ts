@@ -73,6 +73,13 @@ describe("warnings in the web UI", needsChromium, () => {
       assert.equal(await page.locator(".warnings li").count(), 4);
     }));
 
+  for (const path of ["overview", "nodes/c1"])
+    it(`the web UI's page ${path} says that the warnings of a node are not known yet`, () =>
+      open(path, {}, async (page) => {
+        await cutOff(page, [], { Pending: ["c1"] });
+        await sees(page.locator(".warnings"), "The warnings of c1 are not known yet");
+      }));
+
   it("a node's page says that its health data is out of date and why, and shows nothing as passing", () =>
     open("nodes/c1", {}, async (page) => {
       await cutOff(page, ["c1"]);

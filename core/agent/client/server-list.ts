@@ -24,6 +24,7 @@ export interface KnownServer {
   /** The address of the server port. */
   readonly address: Address;
   readonly isProconsul?: boolean;
+  readonly offersTls?: boolean;
 }
 
 export interface ServerListOptions {

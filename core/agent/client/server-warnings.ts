@@ -53,8 +53,9 @@ export class ServerWarnings {
 
     const cause = failures.map(({ description }) => description).join("; ");
     const problems: Problem[] = [{ type: serversUnreachable, cause }];
+    const ownTls = { usesTls: tls.isUsedOutgoing, usesAutoEncrypt: tls.usesAutoEncrypt };
     for (const failure of failures) {
-      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing, usesAutoEncrypt: tls.usesAutoEncrypt });
+      const type = tlsWarningFor(failure.error, { ...ownTls, serverOffersTls: failure.server.offersTls });
       if (type !== undefined && !problems.some((known) => known.type === type))
         problems.push({ type, cause: failure.description });
     }

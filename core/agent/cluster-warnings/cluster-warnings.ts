@@ -29,7 +29,7 @@ import { isRecoveryToken } from "../acl/acl.ts";
 import { isConsulAgentRole } from "../members/servers.ts";
 import type { Role } from "../role.ts";
 import { describeReportedWarning, makesHealthOutOfDate, type ReportedWarning, toReportedWarnings } from "./report.ts";
-import { isServer, ReportSender, reportsWarnings } from "./report-sender.ts";
+import { isServer, ReportSender, reportInterval, reportsWarnings } from "./report-sender.ts";
 import { ReportTable } from "./report-table.ts";
 import { encodeList, encodeNode, listCall, ownCall } from "./wire.ts";
 
@@ -43,17 +43,21 @@ export interface ClusterWarningsOptions {
 /** What is known about one member. */
 type Lookup =
   | { readonly kind: "known"; readonly warnings: NodeWarnings }
-  | { readonly kind: "unsupported"; readonly node: string }
+  | { readonly kind: "unsupported" | "pending"; readonly node: string }
   | { readonly kind: "unknown"; readonly node: string; readonly error: string };
 
 const ownCallTimeout: Millis = 2000;
 /** Includes the server's wait for the other servers. */
 const listCallTimeout: Millis = 5000;
+/** The other agents report to a new server only after gossip has told them of it. */
+const joinPropagationMax: Millis = 5000;
 
 export class ClusterWarnings implements ClusterWarningsApi {
   readonly #options: ClusterWarningsOptions;
   readonly #sender: ReportSender;
   readonly #reports = new ReportTable();
+  /** When this agent first learned of another live member. */
+  #joinedAt: Millis | undefined;
 
   constructor(options: ClusterWarningsOptions) {
     const { random, role } = options;
@@ -72,6 +76,11 @@ export class ClusterWarnings implements ClusterWarningsApi {
     const now = clock.monotonic();
     this.#sender.tick(now, toReportedWarnings(agent.warnings.list(), agent.config.server));
     this.#reports.deleteExpired(now);
+  }
+
+  /** Called when gossip reports that another member is alive. */
+  onJoined(): void {
+    this.#joinedAt ??= this.#options.clock.monotonic();
   }
 
   /** Takes a direct message from another member. */
@@ -116,11 +125,18 @@ export class ClusterWarnings implements ClusterWarningsApi {
 
     const lookups: Lookup[] = silent.map(({ name }) => ({ kind: "unsupported", node: name }));
     if (others.length < visible.length) lookups.push({ kind: "known", warnings: this.#ownWarnings(caller) });
+    const awaitsReports = this.#awaitsReports(alive.length);
     const remote =
       server === undefined
         ? await this.#askServers(reporting, alive.filter(isServer), token)
-        : await Promise.all(reporting.map((member) => this.#lookUp(server, member, token)));
+        : await Promise.all(reporting.map((member) => this.#lookUp(server, member, token, awaitsReports)));
     return toList([...lookups, ...remote], visible.length < alive.length);
+  }
+
+  /** An agent without warnings sends nothing, but its silence counts only after a whole interval. */
+  #awaitsReports(memberCount: number): boolean {
+    if (this.#joinedAt === undefined) return true;
+    return this.#options.clock.monotonic() - this.#joinedAt < joinPropagationMax + reportInterval(memberCount);
   }
 
   #ownWarnings({ authorizer }: Caller): NodeWarnings {
@@ -135,12 +151,15 @@ export class ClusterWarnings implements ClusterWarningsApi {
   }
 
   /** At a server. The report of another server is used if that server does not answer. */
-  async #lookUp(server: ServerContext, member: Member, token: string | undefined): Promise<Lookup> {
+  async #lookUp(server: ServerContext, member: Member, token: string | undefined, awaitsReports: boolean): Promise<Lookup> {
     const node = member.name;
     const reported = withoutDetails(node, isServer(member), this.#reports.warningsOf(member));
     // Any member can claim to be a server, and must not get the token for that.
     const peer = isServer(member) ? server.raft.servers().find(({ id }) => id === member.tags["id"]) : undefined;
-    if (peer === undefined || token === undefined) return { kind: "known", warnings: reported };
+    if (peer === undefined || token === undefined) {
+      const isPending = awaitsReports && reported.warnings.length === 0;
+      return isPending ? { kind: "pending", node } : { kind: "known", warnings: reported };
+    }
 
     try {
       const warnings = await server.callServer(peer.id, ownCall, ownCallTimeout, token);
@@ -156,9 +175,13 @@ export class ClusterWarnings implements ClusterWarningsApi {
   async #askServers(members: readonly Member[], servers: readonly Member[], token: string | undefined): Promise<Lookup[]> {
     if (members.length === 0) return [];
     try {
-      const { nodes, unknown, error } = await this.#callAnyServer(servers, token);
+      const { nodes, pending, unknown, error } = await this.#callAnyServer(servers, token);
       const known = nodes.map((warnings): Lookup => ({ kind: "known", warnings }));
-      const all = [...known, ...unknown.map((node): Lookup => ({ kind: "unknown", node, error }))];
+      const all = [
+        ...known,
+        ...pending.map((node): Lookup => ({ kind: "pending", node })),
+        ...unknown.map((node): Lookup => ({ kind: "unknown", node, error })),
+      ];
       return all.filter((lookup) => nodeOf(lookup) !== this.#options.agent.config.nodeName);
     } catch (error) {
       return members.map(({ name }) => ({ kind: "unknown", node: name, error: messageOf(error) }));
@@ -199,6 +222,7 @@ function toList(lookups: readonly Lookup[], isFiltered: boolean): ClusterWarning
   return {
     nodes: known.filter(({ warnings }) => warnings.length > 0),
     unsupported: sorted.filter(({ kind }) => kind === "unsupported").map(nodeOf),
+    pending: sorted.filter(({ kind }) => kind === "pending").map(nodeOf),
     unknown: unknown.map(nodeOf),
     error: unknown[0]?.error ?? "",
     isFiltered,

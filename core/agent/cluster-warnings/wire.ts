@@ -13,8 +13,15 @@ import { sinceMax } from "./report.ts";
 export const listCall = readCall("Warnings.List", {}, decodeList);
 export const ownCall = readCall("Warnings.Own", {}, decodeNode);
 
-export function encodeList({ nodes, unsupported, unknown, error, isFiltered }: ClusterWarningList): Struct {
-  return { Nodes: nodes.map(encodeNode), Unsupported: unsupported, Unknown: unknown, Error: error, Filtered: isFiltered };
+export function encodeList({ nodes, unsupported, pending, unknown, error, isFiltered }: ClusterWarningList): Struct {
+  return {
+    Nodes: nodes.map(encodeNode),
+    Unsupported: unsupported,
+    Pending: pending,
+    Unknown: unknown,
+    Error: error,
+    Filtered: isFiltered,
+  };
 }
 
 function decodeList(value: Value): ClusterWarningList {
@@ -22,6 +29,7 @@ function decodeList(value: Value): ClusterWarningList {
   return {
     nodes: fields.list("Nodes").map(decodeNode),
     unsupported: fields.texts("Unsupported"),
+    pending: fields.texts("Pending"),
     unknown: fields.texts("Unknown"),
     error: fields.text("Error"),
     isFiltered: fields.flag("Filtered"),

@@ -27,6 +27,8 @@ export interface ServerMember {
   /** False for a server of Consul. */
   readonly isProconsul: boolean;
   readonly hasAcls: boolean;
+  /** False for a server without a CA, which cannot require TLS. */
+  readonly offersTls: boolean;
 }
 
 const portMax = 65_535;
@@ -53,6 +55,7 @@ export function serverOf(member: Member, datacenter: string): ServerMember | und
     readReplica: hasReplicaTag(member),
     isProconsul: member.tags["proconsul"] !== undefined,
     hasAcls: member.tags["acls"] !== "0",
+    offersTls: member.tags["use_tls"] === "1",
   };
 }
 

@@ -17,12 +17,13 @@ import {
   leaderUnreachable,
   nodeIdConflict,
   noLeader,
+  peerFailures,
   peerUnreachable,
   serverDown,
   serverPortUnreachable,
   voteRefused,
 } from "../../warnings/network.ts";
-import type { WarningSink } from "../../warnings/warnings.ts";
+import type { WarningSink, WarningType } from "../../warnings/warnings.ts";
 import type { Bootstrap } from "../bootstrap/bootstrap.ts";
 import type { Members } from "../members/members.ts";
 import type { ServerMember } from "../members/servers.ts";
@@ -30,10 +31,22 @@ import type { RaftNode } from "./raft/raft-node.ts";
 
 /** After this time, gossip in a small pool would have reported a stopped server as failed. */
 const lastingFailureMin: Millis = 15_000;
-/** After a power failure, the others take this long to give up on a server's earlier process. */
+/** A server takes this long to give up on a silent connection, for example after a power failure. */
 const oldConnectionMax: Millis = 20_000;
 /** Messages that a leader sent before it stopped may arrive this long after its link has failed. */
 const lateMessageMax: Millis = 1000;
+
+/** For a server that is cut off from a running majority. It is listed before `no-leader` would be. */
+const majorityUnreachable: WarningType = { ...peerUnreachable, severity: "critical", delay: lastingFailureMin };
+/**
+ * Failed connections explain a missing leader only if enough voters run to elect one. The warning
+ * then waits until connections that a firewall has silenced have ended, and are listed.
+ */
+const noLeaderDespiteMajority: WarningType = {
+  ...noLeader,
+  delay: oldConnectionMax + lastingFailureMin,
+  causedBy: [...(noLeader.causedBy ?? []), ...peerFailures],
+};
 
 export interface PeerWarningsOptions {
   readonly clock: Pick<Clock, "monotonic">;
@@ -79,6 +92,11 @@ export class PeerWarnings {
     if (leaderProblems.length === 0 && now - since >= lastingFailureMin) onReconnected();
   }
 
+  /** Called instead of {@link update} while this server leaves, when it no longer needs the others. */
+  clear(): void {
+    this.#group.set([]);
+  }
+
   /**
    * Returns the failed connection that keeps this server from a leader, or from a majority that may
    * have elected one. Undefined if the cluster seems to have no leader at all.
@@ -98,12 +116,15 @@ export class PeerWarnings {
   #connectionProblems(): readonly Problem[] {
     const { peers, tls, members } = this.#options;
     const alive = this.#others.filter((server) => server.alive);
+    const isCutOff = this.#isCutOff();
     const problems: Problem[] = [];
-    for (const { id, name } of alive) {
+    for (const { id, name, offersTls } of alive) {
       const failure = peers.failureOf(id);
-      if (failure === undefined) continue;
+      // Behind a firewall, the first attempt to connect fails only after a long timeout.
+      if (failure === undefined && (!isCutOff || peers.isConnected(id))) continue;
       const cause = this.#describeFailure(id);
-      const type = tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing }) ?? peerUnreachable;
+      const tlsFailure = failure && tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing, serverOffersTls: offersTls });
+      const type = tlsFailure ?? (isCutOff ? majorityUnreachable : peerUnreachable);
       const isIdTaken = /node ID \S+ is in use/.test(cause) && this.#failedFor(id) >= oldConnectionMax;
       problems.push(isIdTaken ? { type: nodeIdConflict, cause } : { type, cause, subject: name });
     }
@@ -111,6 +132,20 @@ export class PeerWarnings {
     if (!peers.hasCallers && alive.some(({ id }) => peers.isConnected(id)))
       problems.push({ type: serverPortUnreachable, cause: `This server advertises ${formatAddress(members.serverAddress())}` });
     return problems;
+  }
+
+  /** Whether this server has no leader, and cannot connect to a majority although one runs. */
+  #isCutOff(): boolean {
+    const { raft, peers } = this.#options;
+    if (raft.leader() !== undefined) return false;
+    return this.#hasMajority((id) => this.#isAlive(id)) && !this.#hasMajority((id) => peers.isConnected(id));
+  }
+
+  /** Whether this server and the others for which `holds` is true are a majority of the voters. */
+  #hasMajority(holds: (id: NodeId) => boolean): boolean {
+    const { raft, nodeId } = this.#options;
+    const voters = raft.servers().filter(({ voter }) => voter);
+    return voters.filter(({ id }) => id === nodeId || holds(id)).length >= majority(voters.length);
   }
 
   #downServers(): readonly Problem[] {
@@ -139,7 +174,8 @@ export class PeerWarnings {
     }
 
     const refusal = raft.voteRejectReason;
-    const leaderless = { type: noLeader, cause: this.#describeVoters() };
+    const type = this.#hasMajority((id) => this.#isAlive(id)) ? noLeaderDespiteMajority : noLeader;
+    const leaderless = { type, cause: this.#describeVoters() };
     return refusal === undefined ? [leaderless] : [{ type: voteRefused, cause: refusal }, leaderless];
   }
 

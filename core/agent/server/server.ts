@@ -299,13 +299,14 @@ class Server implements Role {
     this.#components.budget.emitMetrics();
     this.#components.disk.emitMetrics();
     this.#components.members.emitMetrics();
-    updateRaftWarnings(this.#options.warnings, this.#components);
   }
 
   updateWarnings(): void {
     const { gossipWarnings, peerWarnings, datacenters } = this.#components;
     gossipWarnings.update();
-    if (!this.#isLeaving) peerWarnings.update();
+    updateRaftWarnings(this.#options.warnings, this.#components);
+    if (this.#isLeaving) peerWarnings.clear();
+    else peerWarnings.update();
     this.#datacenterWarnings.set(datacenters.checkReachability());
   }
 

@@ -106,6 +106,8 @@ function describeVoters(health: ClusterHealth): string {
     names.length > 0 ? `${label}: ${formatNames(names)}.` : [],
   );
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.`;
+  const unnamed = health.servers.filter(({ isUnnamed }) => isUnnamed).map(({ Node }) => Node);
+  if (unnamed.length > 0) details.push(`Gossip knows no member with the Raft ID of ${formatNames(unnamed)}.`);
   return [count, ...details].join(" ");
 }
 

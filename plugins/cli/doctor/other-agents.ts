@@ -44,9 +44,18 @@ function reportGroup(report: Report, group: GroupedWarning): void {
   report[group.isCritical ? "critical" : "warning"](sanitizeText(code), sentences.join(" "), fix);
 }
 
-function reportGaps(report: Report, { Unsupported, Unknown, Error: error }: MemberWarnings): void {
+/** This is no finding, because it follows every restart of a server and ends by itself. */
+export function reportPending(report: Report, nodes: readonly string[]): void {
+  if (nodes.length === 0) return;
+  report.unchecked.push(
+    `The warnings of ${formatNames(nodes)} are not known yet, because the server has just started or joined.`,
+  );
+}
+
+function reportGaps(report: Report, { Unsupported, Pending, Unknown, Error: error }: MemberWarnings): void {
   if (Unsupported.length > 0)
     report.unchecked.push(`The warnings of ${formatNames(Unsupported)}, because Consul and earlier releases report none.`);
+  reportPending(report, Pending);
   if (Unknown.length === 0) return;
 
   const problem = `The warnings of ${formatNames(Unknown)} are unknown. ${sanitizeLongText(error)}`;

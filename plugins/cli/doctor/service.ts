@@ -9,7 +9,7 @@ import { registrationDenied } from "../../../core/warnings/network.ts";
 import type { MemberWarnings } from "../../ui/extension.ts";
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
 import { readServiceHealth, reportOutage } from "./health.ts";
-import { readMemberWarnings } from "./other-agents.ts";
+import { readMemberWarnings, reportPending } from "./other-agents.ts";
 import type { AgentReader, AgentSelfResponse } from "./reader.ts";
 import { formatNames, type InstanceReport, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 
@@ -65,7 +65,9 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
     return { ...comparison, node: Node.Node, outOfDateReason: outOfDateReasons.get(Node.Node) ?? "" };
   });
   reportFreshness(report, freshness);
-  const unknown = memberWarnings?.Unknown.filter((node) => rows.some(({ Node }) => sameName(Node.Node, node))) ?? [];
+  const hasInstance = (node: string): boolean => rows.some(({ Node }) => sameName(Node.Node, node));
+  reportPending(report, memberWarnings?.Pending.filter(hasInstance) ?? []);
+  const unknown = memberWarnings?.Unknown.filter(hasInstance) ?? [];
   if (unknown.length > 0)
     report.unchecked.push(`The warnings of ${formatNames(unknown)}: ${sanitizeText(memberWarnings?.Error ?? "")}`);
   if (memberWarnings === null) report.unchecked.push("Whether the health data of other agents is out of date.");

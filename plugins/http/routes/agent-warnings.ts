@@ -49,10 +49,14 @@ export function memberWarningsRoute(context: ApiContext): Route {
 
 async function memberWarnings({ agent }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const caller = await callerOf(agent, request);
-  const { nodes, unsupported, unknown, error, isFiltered } = await agent.clusterWarnings.list(caller, readToken(request));
+  const { nodes, unsupported, pending, unknown, error, isFiltered } = await agent.clusterWarnings.list(
+    caller,
+    readToken(request),
+  );
   const body = {
     Nodes: nodes.map((node) => nodeFields(node, agent.config.nodeName)),
     Unsupported: unsupported,
+    Pending: pending,
     Unknown: unknown,
     Error: error,
   };

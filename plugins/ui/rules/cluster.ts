@@ -47,6 +47,8 @@ export interface PeerWithHealth extends Peer {
   /** "unhealthy" is alive in gossip, but lags behind the leader or does not answer it. */
   readonly state: "alive" | "unhealthy" | "failed" | "unknown";
   readonly report: AutopilotServerHealth | undefined;
+  /** True if gossip knows no member with this server's ID. `Node` is then its address. */
+  readonly isUnnamed: boolean;
 }
 
 export interface ClusterHealth {
@@ -77,6 +79,9 @@ export interface ClusterHealthInput {
   readonly members?: readonly Member[] | undefined;
 }
 
+/** The name in the Raft configuration of a server whose ID gossip does not know. */
+const unknownName = "(unknown)";
+
 export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthInput): ClusterHealth {
   // Only a leader runs autopilot, so without one its reports are old.
   const reports = (peers?.some(({ Leader }) => Leader) && autopilot?.Servers) || [];
@@ -84,7 +89,8 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthI
   const servers = (peers ?? []).map((peer): PeerWithHealth => {
     const report = reports.find(({ ID }) => ID === peer.ID);
     const member = gossiping.find(({ Name }) => Name === peer.Node);
-    return { ...peer, report, state: serverState(report, member) };
+    const isUnnamed = peer.Node === unknownName;
+    return { ...peer, Node: isUnnamed ? peer.Address : peer.Node, isUnnamed, report, state: serverState(report, member) };
   });
   const leader = servers.find(({ Leader }) => Leader);
   const voters = servers.filter(({ Voter }) => Voter);

@@ -22,6 +22,7 @@ export interface NodeWithWarnings {
 export interface MemberWarnings {
   readonly Nodes: readonly NodeWithWarnings[];
   readonly Unsupported: readonly string[];
+  readonly Pending: readonly string[];
   readonly Unknown: readonly string[];
   readonly Error: string;
 }

@@ -2,6 +2,7 @@ import { WarningReporter } from "../../../core/agent/warning-reporter.ts";
 import {
   defaultWarningDelay,
   isOrHides,
+  listedSubjectsMax,
   subjectsPerWarningMax,
   Warnings,
   type WarningType,
@@ -70,6 +71,7 @@ describe("the list of warnings", () => {
     const join = typeOf("join", { causedBy: [key] });
     const sync = typeOf("sync", { severity: "critical", causedBy: [join] });
     warnings.raise(sync, "no servers");
+    warnings.raise({ ...join, delay: 100 }, "failed");
     warnings.raise(key, "wrong");
 
     const [root, ...others] = warnings.list();
@@ -80,6 +82,25 @@ describe("the list of warnings", () => {
     );
     warnings.clear(key);
     assert.deepEqual(codes(), ["sync"]);
+  });
+
+  it("a root cause hides no indirect consequence while the problem between them is absent", () => {
+    const { warnings, codes } = createWarnings();
+    const key = typeOf("key");
+    const join = typeOf("join", { causedBy: [key] });
+    warnings.raise(key, "wrong");
+    warnings.raise(typeOf("sync", { causedBy: [join] }), "rejected");
+    assert.deepEqual(codes(), ["key", "sync"]);
+  });
+
+  it("the last listed subject of a warning says how many more there are, and those move up", () => {
+    const { warnings } = createWarnings();
+    const peer = typeOf("peer");
+    for (let at = 0; at < 18; at++) warnings.raise(peer, `${at} is down`, `${at}`);
+    const lastCause = () => warnings.list().at(-1)?.cause;
+    assert.equal(lastCause(), "15 is down (and 2 more)");
+    for (const subject of ["0", "1"]) warnings.clear(peer, subject);
+    assert.equal(lastCause(), "17 is down");
   });
 
   it("a root cause that is still within its delay hides nothing", () => {
@@ -116,9 +137,11 @@ describe("the list of warnings", () => {
 
   it("a peer can make a warning neither numerous, nor long, nor a command for a terminal", () => {
     const { warnings } = createWarnings();
-    for (let peer = 0; peer < 1000; peer++) warnings.raise(typeOf("peer"), `\u001b[2J${"x".repeat(5000)}`, `${peer}\n`);
+    for (let peer = 0; peer < 2 * subjectsPerWarningMax; peer++)
+      warnings.raise(typeOf("peer"), `\u001b[2J${"x".repeat(5000)}`, `${peer}\n`);
     const listed = warnings.list();
-    assert.equal(listed.length, subjectsPerWarningMax);
+    assert.equal(listed.length, listedSubjectsMax);
+    assert.match(listed.at(-1)?.cause ?? "", /x \(and at least 984 more\)$/);
     assert.deepEqual([listed[0]?.subject, listed[0]?.cause], ["0", `[2J${"x".repeat(996)}`]);
   });
 });

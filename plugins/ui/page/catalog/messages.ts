@@ -36,6 +36,8 @@ export const t = defineMessages(
     noWarnings: "The agent has no warnings.",
     moreDetails: ["For the details, run ", " on the node."],
     unsupported: (names: string) => `No warnings are reported by ${names}, because of the release that runs there.`,
+    warningsPending: (names: string) =>
+      `The warnings of ${names} are not known yet, because the server has just started or joined.`,
     warningsUnknown: (names: string) => `The warnings of ${names} are unknown:`,
     allEvents: "All events",
     on: (service: string, node: string) => `${service} on ${node}`,
@@ -110,6 +112,7 @@ export const t = defineMessages(
     noWarnings: "此代理没有警告。",
     moreDetails: ["请在该节点上运行 ", " 查看详情。"],
     unsupported: (names) => `${names} 运行的版本不报告警告。`,
+    warningsPending: (names) => `服务器刚刚启动或加入，尚未获知 ${names} 的警告。`,
     warningsUnknown: (names) => `无法获取 ${names} 的警告：`,
     allEvents: "全部事件",
     on: (service, node) => `${node} 上的 ${service}`,

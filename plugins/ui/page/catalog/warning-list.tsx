@@ -23,8 +23,8 @@ export const warningSummaryLine = ({ nodes, code, summary }: GroupedWarning): st
 
 /** The warnings of all agents, and the agents about which nothing is known. */
 export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {
-  const { groups, Unsupported, Unknown } = warnings;
-  if (groups.length + Unsupported.length + Unknown.length === 0) return null;
+  const { groups, Unsupported, Pending, Unknown } = warnings;
+  if (groups.length + Unsupported.length + Pending.length + Unknown.length === 0) return null;
   return (
     <WarningCard groups={groups} namesNodes>
       <Gaps warnings={warnings} />
@@ -36,10 +36,11 @@ export function NodeWarnings({ node }: { node: string }) {
   const all = useAgentWarnings();
   const groups = groupWarnings(all.Nodes.filter(({ Node }) => Node === node));
   const Unknown = all.Unknown.filter((name) => name === node);
-  if (groups.length + Unknown.length === 0) return null;
+  const Pending = all.Pending.filter((name) => name === node);
+  if (groups.length + Pending.length + Unknown.length === 0) return null;
   return (
     <WarningCard groups={groups}>
-      <Gaps warnings={{ ...all, Unknown, Unsupported: [] }} />
+      <Gaps warnings={{ ...all, Pending, Unknown, Unsupported: [] }} />
     </WarningCard>
   );
 }
@@ -123,7 +124,7 @@ function NodeLinks({ nodes }: { nodes: readonly string[] }) {
 }
 
 function Gaps({ warnings }: { warnings: AgentWarnings }) {
-  const { Unsupported, Unknown } = warnings;
+  const { Unsupported, Pending, Unknown } = warnings;
   return (
     <>
       {Unknown.length > 0 && (
@@ -131,6 +132,7 @@ function Gaps({ warnings }: { warnings: AgentWarnings }) {
           {t.warningsUnknown(namesText(Unknown))} <span lang="en">{markInvisible(warnings.Error)}</span>
         </Remark>
       )}
+      {Pending.length > 0 && <Remark health="lost">{t.warningsPending(namesText(Pending))}</Remark>}
       {Unsupported.length > 0 && <Remark health="lost">{t.unsupported(namesText(Unsupported))}</Remark>}
     </>
   );

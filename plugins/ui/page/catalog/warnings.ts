@@ -13,7 +13,7 @@ export interface AgentWarnings extends MemberWarnings {
 
 export const warningsInterval = 4000;
 
-const none: AgentWarnings = { Nodes: [], Unsupported: [], Unknown: [], Error: "", groups: [], outOfDate: new Map() };
+const none: AgentWarnings = { Nodes: [], Unsupported: [], Pending: [], Unknown: [], Error: "", groups: [], outOfDate: new Map() };
 
 async function read(response: Response): Promise<AgentWarnings> {
   const all: MemberWarnings = await response.json();
