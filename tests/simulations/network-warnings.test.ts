@@ -368,7 +368,7 @@ describe("the server port", () => {
     cluster.dropsTcp = (from, to) => from === leaving.host.address && to.host === other.host.address && to.port === 8300;
     cluster.resetDroppedConnections();
     await cluster.expectFinally(leaving, "peer-unreachable", minute);
-    await leaving.agent.leave();
+    await leaving.agent.leave({ force: true });
     await cluster.expectCleared(leaving, 2 * second);
   });
 
