@@ -23,7 +23,9 @@ import { waitFor } from "../support/wait-limit.ts";
 const day = 86_400_000;
 const recoveryToken = "recovery-token-of-this-test";
 const running = /Consul agent running!/;
-const codes = Object.values(networkWarnings).map(({ code }) => code);
+const codes = Object.values(networkWarnings)
+  .flat()
+  .map(({ code }) => code);
 
 type Cluster = Awaited<ReturnType<typeof secureCluster>>;
 type Settings = Readonly<Record<string, unknown>>;

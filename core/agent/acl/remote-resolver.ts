@@ -8,7 +8,8 @@
  *   allow                          all but "acl"             all but "acl"
  *
  * Callers can overload the servers or this agent themselves, so a failed lookup proves no outage.
- * `allow` applies only after `checkAvailability` has found one. Overload prolongs a cached token once.
+ * `allow` applies only after `checkAvailability` has found one. Overload prolongs a cached token
+ * once.
  */
 
 import { anonymousToken, type Caller } from "../../acl/acl.ts";

@@ -133,7 +133,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     return toList([...lookups, ...remote], visible.length < alive.length);
   }
 
-  /** An agent without warnings sends nothing, but its silence counts only after a whole interval. */
+  /** An agent without warnings sends nothing, but silence counts only after a whole interval. */
   #awaitsReports(memberCount: number): boolean {
     if (this.#joinedAt === undefined) return true;
     return this.#options.clock.monotonic() - this.#joinedAt < joinPropagationMax + reportInterval(memberCount);

@@ -31,12 +31,12 @@ import type { RaftNode } from "./raft/raft-node.ts";
 
 /** After this time, gossip in a small pool would have reported a stopped server as failed. */
 const lastingFailureMin: Millis = 15_000;
-/** A server takes this long to give up on a silent connection, for example after a power failure. */
+/** A server takes this long to give up on a silent connection, as after a power failure. */
 const oldConnectionMax: Millis = 20_000;
 /** Messages that a leader sent before it stopped may arrive this long after its link has failed. */
 const lateMessageMax: Millis = 1000;
 
-/** For a server that is cut off from a running majority. It is listed before `no-leader` would be. */
+/** For a server that is cut off from a running majority. It is listed before `no-leader`. */
 const majorityUnreachable: WarningType = { ...peerUnreachable, severity: "critical", delay: lastingFailureMin };
 /**
  * Failed connections explain a missing leader only if enough voters run to elect one. The warning
@@ -92,7 +92,7 @@ export class PeerWarnings {
     if (leaderProblems.length === 0 && now - since >= lastingFailureMin) onReconnected();
   }
 
-  /** Called instead of {@link update} while this server leaves, when it no longer needs the others. */
+  /** Called instead of {@link update} while this server leaves, and so needs no other server. */
   clear(): void {
     this.#group.set([]);
   }
