@@ -20,11 +20,12 @@ export const warningSummaryLine = ({ nodes, code, summary }: GroupedWarning): st
 
 /** The warnings of all agents, and the agents about which nothing is known. */
 export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {
-  const { groups, Unsupported, Unknown } = warnings;
-  if (groups.length + Unsupported.length + Unknown.length === 0) return null;
+  const { groups, Unsupported, Pending, Unknown } = warnings;
+  if (groups.length + Unsupported.length + Pending.length + Unknown.length === 0) return null;
   return (
     <WarningCard groups={groups} showsNodes>
       <UnknownWarnings nodes={Unknown} reason={warnings.Error} />
+      <PendingWarnings nodes={Pending} />
       {Unsupported.length > 0 && <Remark health="lost">{t.warningsUnsupported(namesText(Unsupported, namesMax))}</Remark>}
     </WarningCard>
   );
@@ -34,10 +35,12 @@ export function NodeWarnings({ node }: { node: string }) {
   const all = useAgentWarnings();
   const groups = groupWarnings(all.Nodes.filter(({ Node }) => Node === node));
   const unknown = all.Unknown.filter((name) => name === node);
-  if (groups.length + unknown.length === 0) return null;
+  const pending = all.Pending.filter((name) => name === node);
+  if (groups.length + pending.length + unknown.length === 0) return null;
   return (
     <WarningCard groups={groups}>
       <UnknownWarnings nodes={unknown} reason={all.Error} />
+      <PendingWarnings nodes={pending} />
     </WarningCard>
   );
 }
@@ -119,6 +122,11 @@ function NodeLinks({ nodes }: { nodes: readonly string[] }) {
       {t.list([], nodes.length - namesMax)}
     </b>
   );
+}
+
+function PendingWarnings({ nodes }: { nodes: readonly string[] }) {
+  if (nodes.length === 0) return null;
+  return <Remark health="lost">{t.warningsPending(namesText(nodes, namesMax))}</Remark>;
 }
 
 function UnknownWarnings({ nodes, reason }: { nodes: readonly string[]; reason: string }) {
