@@ -746,6 +746,7 @@ export class Agent implements AgentApi {
       this.clusterWarnings.onJoined();
       this.#dependencies.onJoined?.();
     }
+    if (member.status === "failed") this.clusterWarnings.onMemberFailed();
     if (member.status === "alive") this.hooks.notify("memberJoined", member);
     else if (member.status === "failed") this.hooks.notify("memberFailed", member);
     else if (member.status === "left") this.hooks.notify("memberLeft", member);

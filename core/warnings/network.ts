@@ -232,6 +232,8 @@ export const joinAddressesFailing: WarningType = {
   severity: "warning",
   summary: "The agent is in the cluster, but its join addresses fail, so it may not find the servers again.",
   remedy: "Correct retry_join, or the settings and credentials of its provider.",
+  // Longer than the default `retry_interval`, because the last error may predate the servers.
+  delay: 45_000,
 };
 
 export const gossipUnreachable: WarningType = {

@@ -100,6 +100,21 @@ describe("the warnings of other agents", () => {
     assert.deepEqual((await listAt(again)).pending, []);
   });
 
+  simulated("a server that was cut off lists clients as pending until they have had time to report", async (cluster) => {
+    const { datacenter, servers, c1 } = cluster;
+    const [, server] = servers;
+    const { faults } = datacenter.world.network;
+    c1.agent.warnings.raise(trouble, "Private.");
+    faults.cut = (from, to) => from !== to && [from, to].includes(server.host.address);
+    await sleep(datacenter.world, 180_000);
+    faults.cut = () => false;
+    while (server.agent.cluster.members("lan").some(({ status }) => status !== "alive")) await sleep(datacenter.world, 10);
+
+    assert.ok((await listAt(server)).pending.includes("c2"));
+    await sleep(datacenter.world, 10_000);
+    assert.deepEqual([await hasTrouble("c1", server), (await listAt(server)).pending], [true, []]);
+  });
+
   it("a client agent lists the other clients as pending while its server has just started", async () => {
     const datacenter = new Datacenter(1);
     const run = async (): Promise<void> => {

@@ -1,12 +1,14 @@
 /** The warnings and errors of whole agents whose network or settings are wrong. Time is virtual. */
 import type { Agent } from "../../core/agent/agent.ts";
+import { ServerWarnings } from "../../core/agent/client/server-warnings.ts";
+import { ClientRpcStack } from "../../core/agent/client/servers.ts";
 import { type Address, type ByteStream, formatAddress, type Runtime } from "../../core/ports/mod.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { Warning } from "../../core/warnings/warnings.ts";
+import { type Warning, Warnings } from "../../core/warnings/warnings.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep, startAgent } from "./agent-swarm.ts";
@@ -225,6 +227,39 @@ describe("an agent that cannot join", () => {
     assert.deepEqual([before, codesOf(client.agent)], [["join-addresses-failing"], ["no-leader", "join-addresses-failing"]]);
   });
 
+  for (const [other, settings] of [
+    ["another datacenter", { datacenter: "dc2" }],
+    ["another gossip key", { encrypt: key }],
+  ] as const)
+    simulated(`a join address that now has ${other} hides neither a lost quorum nor lost servers`, async (cluster) => {
+      const [leader, ...followers] = await cluster.found();
+      const stranger = await cluster.start(cluster.host(), "stranger", { bootstrap: true, retry_join: [], ...settings });
+      const earlier = await cluster.client();
+      await sleep(cluster.world, minute);
+      const client = await cluster.restart(earlier, { retry_join: [stranger.host.address] });
+      await sleep(cluster.world, minute);
+      await put(client.agent, "k", "v");
+      const before = codesOf(client.agent);
+
+      for (const { host } of followers) host.crash("power");
+      await sleep(cluster.world, 2 * minute);
+      assert.deepEqual([before, codesOf(client.agent)], [["join-addresses-failing"], ["no-leader", "join-addresses-failing"]]);
+
+      leader.host.crash("power");
+      await sleep(cluster.world, 2 * minute);
+      assert.deepEqual(codesOf(client.agent), ["no-known-servers", "join-addresses-failing"]);
+    });
+
+  simulated("an agent that a server joins between two attempts does not blame its join addresses", async (cluster) => {
+    const host = cluster.host();
+    const client = await cluster.client("c1", { retry_join: [host.address], retry_interval: "30s" });
+    // The pauses between the attempts have grown to the whole interval by then.
+    await sleep(cluster.world, 25 * minute + 3 * second);
+    await cluster.start(host, "s1", { bootstrap: true, retry_join: [client.host.address] });
+    await sleep(cluster.world, 2 * minute);
+    assert.deepEqual(cluster.loggedCodes(client.agent), ["join-failing"]);
+  });
+
   simulated("a server whose join list includes itself lists the error of the other addresses", async (cluster) => {
     const hosts = [cluster.host(), cluster.host()] as const;
     await cluster.start(hosts[0], "s1", { bootstrap: true });
@@ -380,6 +415,29 @@ describe("the server port", () => {
     cluster.redirect = (to) => (to.host === server.host.address && to.port === 8300 ? at : to);
     const client = await cluster.client("c1", { retry_join: [server.host.address] });
     assert.match((await cluster.expect(client, "servers-unreachable", 45 * second)).cause, /closed the connection/);
+  });
+
+  simulated("a client agent without TLS lists tls-mismatch after a server that it knows turns TLS on", async (cluster) => {
+    const host = cluster.host();
+    const server = { name: "s1", address: { host: host.address, port: 8300 } };
+    await host.runtime.streams.listen(server.address, (stream) => void stream.closeWrite());
+    const { streams, clock, random, logger } = cluster.host().runtime;
+    const config = () => ({ rpcHoldTimeout: 7 * second });
+    const servers = new ClientRpcStack({ streams, clock, random, logger, config, clusterSize: () => 2 } as never);
+    const warnings = new Warnings(clock);
+    const tls = { isUsedOutgoing: false, usesAutoEncrypt: false };
+    const options = { warnings, servers, tls, datacenter: "dc1", cluster: { isLeaderless: false }, onReconnected() {} };
+    servers.set([{ ...server, offersTls: false }]);
+
+    servers.set([{ ...server, offersTls: true }]);
+    servers.checkServers();
+    await sleep(cluster.world, 5 * second);
+    new ServerWarnings(options).update();
+    await sleep(cluster.world, minute);
+    assert.deepEqual(
+      warnings.list().map(({ code }) => code),
+      ["tls-mismatch"],
+    );
   });
 });
 

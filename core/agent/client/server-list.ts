@@ -157,6 +157,11 @@ export class ServerList {
     return this.#named.get(keyOf(server))?.isProconsul === false;
   }
 
+  /** What gossip says now, which changes when a server restarts with other TLS settings. */
+  offersTls(server: KnownServer): boolean | undefined {
+    return this.#named.get(keyOf(server))?.offersTls;
+  }
+
   /** Called when a server has answered a call. */
   markResponsive(server: KnownServer): void {
     const now = this.#options.clock.monotonic();

@@ -55,7 +55,7 @@ export class ServerWarnings {
     const problems: Problem[] = [{ type: serversUnreachable, cause }];
     const ownTls = { usesTls: tls.isUsedOutgoing, usesAutoEncrypt: tls.usesAutoEncrypt };
     for (const failure of failures) {
-      const type = tlsWarningFor(failure.error, { ...ownTls, serverOffersTls: failure.server.offersTls });
+      const type = tlsWarningFor(failure.error, { ...ownTls, serverOffersTls: failure.serverOffersTls });
       if (type !== undefined && !problems.some((known) => known.type === type))
         problems.push({ type, cause: failure.description });
     }

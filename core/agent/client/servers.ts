@@ -48,7 +48,8 @@ export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesVie
 }
 
 export interface ConnectionFailure {
-  readonly server: KnownServer;
+  /** Undefined if gossip no longer names the server. */
+  readonly serverOffersTls: boolean | undefined;
   readonly error: AgentError;
   /** Names the server, its address and the reason. */
   readonly description: string;
@@ -211,7 +212,7 @@ export class ClientRpcStack {
     for (const server of this.#servers.all().slice(0, candidatesMax)) {
       const error = this.#client.failureOf(server.address);
       if (error === undefined) return [];
-      failures.push({ server, error, description: describeFailure(server, error) });
+      failures.push({ serverOffersTls: this.#servers.offersTls(server), error, description: describeFailure(server, error) });
     }
     // The order of the list changes with each failure.
     return failures.sort((left, right) => (left.description < right.description ? -1 : 1));

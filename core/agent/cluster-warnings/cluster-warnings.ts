@@ -56,8 +56,9 @@ export class ClusterWarnings implements ClusterWarningsApi {
   readonly #options: ClusterWarningsOptions;
   readonly #sender: ReportSender;
   readonly #reports = new ReportTable();
-  /** When this agent first learned of another live member. */
+  /** When this agent learned of another live member, after it had been alone. */
   #joinedAt: Millis | undefined;
+  #hasLostMember = false;
 
   constructor(options: ClusterWarningsOptions) {
     const { random, role } = options;
@@ -76,6 +77,20 @@ export class ClusterWarnings implements ClusterWarningsApi {
     const now = clock.monotonic();
     this.#sender.tick(now, toReportedWarnings(agent.warnings.list(), agent.config.server));
     this.#reports.deleteExpired(now);
+
+    // Nobody reports to a server that is cut off, so it must wait again when it is back.
+    if (this.#hasLostMember && this.#isAlone()) this.#joinedAt = undefined;
+    this.#hasLostMember = false;
+  }
+
+  #isAlone(): boolean {
+    const { agent, role } = this.#options;
+    return !role.cluster.members("lan").some(({ name, status }) => status === "alive" && name !== agent.config.nodeName);
+  }
+
+  /** Called when gossip reports that a member has failed. */
+  onMemberFailed(): void {
+    if (this.#options.agent.config.server) this.#hasLostMember = true;
   }
 
   /** Called when gossip reports that another member is alive. */

@@ -34,7 +34,8 @@ export function lanJoinProblems({ errors, discovered, isOutage, hasPeers }: Join
   const failures = errors.flatMap(splitFailures);
   for (const [text, type] of typesByText) {
     const cause = failures.find((failure) => failure.includes(text));
-    if (cause !== undefined) return [{ type, cause }];
+    // An agent that is in its cluster has the right key and datacenter. The address is at fault.
+    if (cause !== undefined && (!hasPeers || type === nodeIdConflict)) return [{ type, cause }];
   }
   if (failures.length === 0 || isOutage) return [];
 

@@ -259,6 +259,8 @@ export class ConfiguredJoins {
   readonly discoveries: AddressDiscovery;
   readonly #options: ConfiguredJoinsOptions;
   readonly #joins: Readonly<Record<PoolKind, RetryJoin[]>> = { lan: [], wan: [] };
+  /** Join errors that did not keep this agent from its servers do not explain their later loss. */
+  #hadPeersDespiteErrors = false;
 
   constructor(options: ConfiguredJoinsOptions) {
     this.#options = options;
@@ -292,8 +294,8 @@ export class ConfiguredJoins {
     const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
     const errors = errorsOf("lan");
     // This runs once a second, and `hasPeers` goes through all members.
-    const lan =
-      errors.length === 0 ? [] : lanJoinProblems({ errors, discovered, isOutage, hasPeers: hasPeers("lan", this.#options) });
+    this.#hadPeersDespiteErrors = errors.length > 0 && (this.#hadPeersDespiteErrors || hasPeers("lan", this.#options));
+    const lan = lanJoinProblems({ errors, discovered, isOutage, hasPeers: this.#hadPeersDespiteErrors });
     return [...lan, ...wanJoinProblems(errorsOf("wan"))];
   }
 
