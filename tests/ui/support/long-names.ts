@@ -36,7 +36,9 @@ export const policies = ["payments-settlement-production-kv-and-catalog-read-wri
 export const role = "team-payments-on-call-engineers-production-europe";
 export const authMethod = "github-actions-oidc-production-deployments-europe";
 export const token = "Deploy token of payments-settlement in production (Terraform)";
-/** Describes the token with which the agents answer the page, so it is among the busiest callers. */
+/**
+ * Describes the token with which the agents answer the page, so it is among the busiest callers.
+ */
 export const agentToken = "Default token of the servers in production, europe-west4 (rotated by Vault)";
 export const query = "nearest-healthy-payments-settlement-with-failover-to-ams1";
 export const plugin = "inventory-synchronisation-from-netbox-production";
