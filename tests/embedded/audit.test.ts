@@ -365,6 +365,23 @@ describe("addAuditSink", () => {
     assert.equal(eventOf("none")?.token?.accessorId, AccessorID);
   });
 
+  it("an audit event names a token that has become valid while the body of its request was still arriving", async () => {
+    const events: AuditEvent[] = [];
+    const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };
+    const agent = await createAgent({ plugins: [collector], config: aclConfig });
+    const SecretID = crypto.randomUUID();
+    const { readable, writable } = new TransformStream();
+    const slowRequest = { method: "PUT", body: readable, duplex: "half", headers: { "X-Consul-Token": SecretID } } as const;
+    const response = agent.fetch("/v1/kv/late", slowRequest);
+
+    const { AccessorID } = await send(agent, "PUT /v1/acl/token", { SecretID, Policies: [{ Name: "global-management" }] });
+    await writable.close();
+    assert.equal(await (await response).json(), true);
+    await agent.stop();
+
+    assert.equal(events.find(({ path }) => path === "/v1/kv/late")?.token?.accessorId, AccessorID);
+  });
+
   it("a request that succeeds without a permission because it writes nothing is not audited", async () => {
     const events: AuditEvent[] = [];
     const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };

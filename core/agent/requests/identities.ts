@@ -44,22 +44,26 @@ export class CallerIdentities {
     this.#options = options;
   }
 
-  /** Starts the lookup at once. The returned function waits for it, for a limited time. */
+  /**
+   * Starts the lookup at once. The returned function waits for it, for a limited time, and repeats
+   * it if it has found nothing: a caller can delay the body of a write until its token is accepted.
+   */
   beginLookup(secret: string | undefined): TokenLookup {
     const cached = this.#options.acl().resolveNow(secret);
     if (cached !== undefined) return () => Promise.resolve(auditTokenOf(cached, secret));
 
     const cancel = new CancelSource();
-    const lookup = this.#lookUp(secret, cancel);
-    return async () => {
-      const caller = await withTimeout(this.#options.clock, lookupWaitMax, lookup).catch(() => undefined);
-      cancel.abort();
-      return caller && auditTokenOf(caller, secret);
-    };
+    const first = this.#lookUp(secret, cancel);
+    const firstOrRepeated = async () => (await first) ?? this.#lookUp(secret, cancel);
+    return () => this.#waitFor(firstOrRepeated(), cancel);
   }
 
   tokenOf(secret: string | undefined): Promise<AuditToken | undefined> {
-    return this.beginLookup(secret)();
+    const cached = this.#options.acl().resolveNow(secret);
+    if (cached !== undefined) return Promise.resolve(auditTokenOf(cached, secret));
+
+    const cancel = new CancelSource();
+    return this.#waitFor(this.#lookUp(secret, cancel), cancel);
   }
 
   /** A caller without a token can read the default token's secret at /v1/acl/token/self. */
@@ -78,11 +82,17 @@ export class CallerIdentities {
     return this.#nodesByAddress.get(address) ?? [];
   }
 
-  async #lookUp(secret: string | undefined, cancel: Cancel): Promise<Caller | undefined> {
-    if (this.#lookups >= lookupsMax) return undefined;
+  async #waitFor(lookup: Promise<AuditToken | undefined>, cancel: CancelSource): Promise<AuditToken | undefined> {
+    const token = await withTimeout(this.#options.clock, lookupWaitMax, lookup).catch(() => undefined);
+    cancel.abort();
+    return token;
+  }
+
+  async #lookUp(secret: string | undefined, cancel: Cancel): Promise<AuditToken | undefined> {
+    if (cancel.aborted || this.#lookups >= lookupsMax) return undefined;
     this.#lookups++;
     try {
-      return await this.#options.acl().resolve(secret, cancel);
+      return auditTokenOf(await this.#options.acl().resolve(secret, cancel), secret);
     } catch {
       return undefined;
     } finally {
