@@ -33,7 +33,7 @@ export class FileSink {
     const droppedBefore = this.#dropped;
     this.#dropped = 0;
     try {
-      const isLimited = wasRefused(event) || isAnonymousSessionDestroy(event);
+      const isLimited = wasRefused(event) || (event.isAnonymous && succeedsWithoutPermission(event));
       if (isLimited && this.#refill() <= 0) throw new Error("too many requests are denied or invalid");
 
       const line = formatLine(event, this.#node, droppedBefore);
@@ -60,7 +60,12 @@ function wasRefused({ outcome, token, isAnonymous, status = 0 }: AuditEvent): bo
   return isAnonymous || token === undefined || (status >= 400 && status < 500);
 }
 
-/** Destroying a session that does not exist succeeds without any permission, as in Consul. */
-function isAnonymousSessionDestroy({ isAnonymous, targets: [target] }: AuditEvent): boolean {
-  return isAnonymous && target?.kind === "session" && target.action === "delete";
+/**
+ * Anybody may destroy a session that does not exist, as in Consul. And a server does not decode a
+ * call that it forwards to another datacenter, or the reply. Such an event has no targets, and even
+ * a denied transaction is a success. The other datacenter records what has happened.
+ */
+function succeedsWithoutPermission({ operation, targets: [target] }: AuditEvent): boolean {
+  if (target === undefined) return operation === "Session.Apply" || operation === "Txn.Apply";
+  return target.kind === "session" && target.action === "delete";
 }

@@ -151,6 +151,19 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded(denied), true);
   });
 
+  it("anonymous transactions and session calls that a server forwards to another datacenter are rate limited", async () => {
+    const { isRecorded } = setUpSink();
+    const forwarded = { protocol: "rpc", datacenter: "dc2", targets: [], isAnonymous: true } as const;
+    await isRecorded({ outcome: "denied", userAgent: "x".repeat(refusalBurstCharacters) });
+
+    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply" }), false);
+    assert.equal(await isRecorded({ ...forwarded, operation: "Session.Apply" }), false);
+    assert.equal(await isRecorded({ ...forwarded, operation: "KVS.Apply" }), true);
+    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply", isAnonymous: false }), true);
+    const targets = [{ kind: "key", name: "a", action: "set" }];
+    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply", targets }), true);
+  });
+
   it("a flood of anonymous requests to destroy sessions is rate limited in the audit log, although they succeed", async () => {
     const { isRecorded } = setUpSink();
     const token = { accessorId: "a", description: "", createTime: 1 };
