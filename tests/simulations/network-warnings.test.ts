@@ -432,7 +432,7 @@ describe("the server port", () => {
     servers.set([{ ...server, offersTls: true }]);
     servers.checkServers();
     await sleep(cluster.world, 5 * second);
-    new ServerWarnings(options).update();
+    new ServerWarnings({ ...options, clock }).update();
     await sleep(cluster.world, minute);
     assert.deepEqual(
       warnings.list().map(({ code }) => code),

@@ -123,6 +123,7 @@ export class Client implements Role {
     this.cluster = this.#cluster.api;
     this.#gossipWarnings = new GossipWarnings({ clock, streams: plain, warnings: options.warnings, members });
     this.#serverWarnings = new ServerWarnings({
+      clock,
       warnings: options.warnings,
       datacenter: config.datacenter,
       tls: options.tls,

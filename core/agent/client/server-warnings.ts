@@ -2,15 +2,23 @@
  * A client agent's problems with its servers. This sends nothing while they respond: even an idle
  * agent asks a server for the leader now and then (cluster.ts), and each call's outcome counts.
  */
+
+import { Backoff, type BackoffRange } from "../../limits/backoff.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { tlsWarningFor } from "../../tls/failures.ts";
 import type { AgentTls } from "../../tls/tls.ts";
+import type { Millis } from "../../types/ids.ts";
 import { type Problem, WarningGroup } from "../../warnings/group.ts";
 import { noKnownServers, noLeader, serversUnreachable } from "../../warnings/network.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { ClientCluster } from "./cluster.ts";
 import type { ClientRpcStack, ConnectionFailure } from "./servers.ts";
 
+/** When all agents of a large cluster are refused, their probes must not overload the servers. */
+const probeDelays: BackoffRange = { min: 2000, max: 30_000 };
+
 export interface ServerWarningsOptions {
+  readonly clock: Pick<Clock, "monotonic">;
   readonly warnings: WarningSink;
   readonly datacenter: string;
   readonly tls: Pick<AgentTls, "isUsedOutgoing" | "usesAutoEncrypt">;
@@ -23,6 +31,8 @@ export interface ServerWarningsOptions {
 export class ServerWarnings {
   readonly #options: ServerWarningsOptions;
   readonly #group: WarningGroup;
+  readonly #probeBackoff = new Backoff(probeDelays);
+  #nextProbeAt: Millis = 0;
   #wasUnreachable = false;
 
   constructor(options: ServerWarningsOptions) {
@@ -35,11 +45,25 @@ export class ServerWarnings {
     const { servers, onReconnected } = this.#options;
     const failures = servers.connectionFailures();
     this.#group.set(this.#problems(failures));
-    // The next call of an idle agent in a large cluster may be minutes away.
-    if (failures.length > 0) servers.checkServers();
+    if (failures.length > 0) this.#probeIfDue();
+    else this.#resetProbes();
 
     if (this.#wasUnreachable && failures.length === 0 && servers.size > 0) onReconnected();
     this.#wasUnreachable = failures.length > 0;
+  }
+
+  /** The next call of an idle agent in a large cluster may be minutes away. */
+  #probeIfDue(): void {
+    const { clock, servers } = this.#options;
+    const now = clock.monotonic();
+    if (now < this.#nextProbeAt) return;
+    this.#nextProbeAt = now + this.#probeBackoff.next();
+    servers.checkServers();
+  }
+
+  #resetProbes(): void {
+    this.#probeBackoff.reset();
+    this.#nextProbeAt = 0;
   }
 
   #problems(failures: readonly ConnectionFailure[]): readonly Problem[] {
