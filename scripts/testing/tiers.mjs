@@ -59,7 +59,7 @@ const rows = [
 
   // How a runtime handles sockets, files and signals matters to these.
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
-  { files: /^clusters\/(?:pauses|disks)$/, once: "all", everywhere: "long" },
+  { files: /^clusters\/(?:pauses|disks|misconfigurations)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
   { files: /^program\/client-(?:shutdown|restart)$/, once: "all", everywhere: "all" },
   { files: /^program\/deno-/, once: "all", only: "deno" },

@@ -178,6 +178,14 @@ const withoutCertificate = { cert_file: undefined, key_file: undefined };
 const autoEncrypt = { ...withoutCertificate, auto_encrypt: { tls: true } };
 const twoTimes = /\d\dZ.* \d{4}-\S+Z/;
 
+/** The finding for a server's certificate that is not valid now, as far as the runtime tells. */
+function outsideValidity(code: string, remedy: RegExp): Pick<Misconfiguration, "code" | "cause" | "remedy"> {
+  const runtime = process.env["CONSUL_RUNTIME"];
+  // Deno gives the error of an unknown CA, and Bun does not show the refused certificate.
+  if (runtime === "deno") return { code: "tls-unknown-ca", cause: /unknown authority/, remedy: /ca_file/ };
+  return { code, cause: runtime === "bun" ? /current time \S+Z/ : twoTimes, remedy };
+}
+
 const misconfigurations: readonly Misconfiguration[] = [
   {
     mistake: "an advertise address that nobody can reach",
@@ -421,21 +429,25 @@ const misconfigurations: readonly Misconfiguration[] = [
   },
   ...(
     [
-      ["a clock behind the server's certificate", "certificate-not-yet-valid", { notBefore: Date.now() + day }, twoTimes, /NTP/],
+      [
+        "a clock behind the server's certificate",
+        { notBefore: Date.now() + day },
+        outsideValidity("certificate-not-yet-valid", /NTP/),
+      ],
       [
         "a server whose certificate has expired",
-        "server-certificate-expired",
         { notAfter: Date.now() - day },
-        twoTimes,
-        /that server/,
+        outsideValidity("server-certificate-expired", /that server/),
       ],
-      ["a server with a certificate for dc2", "tls-wrong-name", { datacenter: "dc2" }, /server\.dc1\.consul/, /-server -dc/],
+      [
+        "a server with a certificate for dc2",
+        { datacenter: "dc2" },
+        { code: "tls-wrong-name", cause: /server\.dc1\.consul/, remedy: /-server -dc/ },
+      ],
     ] as const
-  ).map(([mistake, code, fields, cause, remedy]) => ({
+  ).map(([mistake, fields, finding]) => ({
     mistake,
-    code,
-    cause,
-    remedy,
+    ...finding,
     async start(machine: Machine) {
       const server = await machine.startWithOwnServer((own) => own.issueCertificate({ role: "server", ...fields }));
       return () => server.issueCertificate({ role: "server" });
