@@ -4,9 +4,9 @@ import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagra
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { sendAttemptsMax, toSocketHost } from "../node-api/datagrams.ts";
-import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/every-address.ts";
-import { bindErrorCode, socketErrorText } from "../node-api/go-errors.ts";
+import { sendAttemptsMax, toSocketHost } from "../node-api/net/datagrams.ts";
+import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/net/every-address.ts";
+import { bindErrorCode, socketErrorText } from "../node-api/system/go-errors.ts";
 
 /** The part of Bun's own sockets that is used here. No installed package declares it. */
 interface BunSocket {

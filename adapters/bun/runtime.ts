@@ -1,8 +1,8 @@
 import type { Host } from "../../core/ports/host.ts";
 import type { Memory } from "../../core/ports/memory.ts";
-import { lazyBuiltin } from "../node-api/builtin.ts";
-import { processMemoryLimit } from "../node-api/memory.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
+import { lazyBuiltin } from "../node-api/system/builtin.ts";
+import { processMemoryLimit } from "../node-api/system/memory.ts";
 import { createDatagrams } from "./datagrams.ts";
 
 /** No installed package declares it. `shrink` is deprecated, but `Bun.gc` keeps the freed pages. */

@@ -1,5 +1,5 @@
 /** Lets consul.exe run as a Windows service, whose stop arrives as SIGTERM. */
-import { lazyBuiltin } from "../node-api/builtin.ts";
+import { lazyBuiltin } from "../node-api/system/builtin.ts";
 
 /** No installed package declares the types of bun:ffi. */
 interface Ffi {

@@ -4,9 +4,9 @@
  */
 import type { BuildFlags } from "../../core/types/build-flags.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
-import { setProcessIdentity } from "../node-api/program.ts";
+import { setProcessIdentity } from "../node-api/host/program.ts";
+import { requireValidEncoding } from "../node-api/host/start-encoding.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
-import { requireValidEncoding } from "../node-api/start-encoding.ts";
 import type { RunConsulOptions } from "./program.ts";
 
 /** Runs the command with which the runtime's host was started, then exits. */
@@ -30,7 +30,7 @@ function runCommand(runtime: FullRuntime, options: RunConsulOptions | undefined)
     tls: runtime.tls,
     openStorage: async (dataDirectory) => {
       const [{ openStorage }, { createStderrLogger }] = await Promise.all([
-        import("../node-api/storage.ts"),
+        import("../node-api/storage/storage.ts"),
         import("./warnings.ts"),
       ]);
       return openStorage({ ...runtime, dataDirectory, logger: createStderrLogger(runtime) });

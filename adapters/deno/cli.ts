@@ -1,7 +1,7 @@
 /** `proconsul/cli` on Deno. */
 import { runProgram } from "../compose/main.ts";
 import type { RunConsulOptions } from "../compose/program.ts";
-import { readOptionalText, requestPermission } from "../node-api/permissions.ts";
+import { readOptionalText, requestPermission } from "../node-api/system/permissions.ts";
 import { closeDebuggerAtSignal } from "./debugger.ts";
 import { createRuntime } from "./runtime.ts";
 

@@ -1,5 +1,5 @@
-import { lazyBuiltin } from "../node-api/builtin.ts";
-import { isGranted } from "../node-api/permissions.ts";
+import { lazyBuiltin } from "../node-api/system/builtin.ts";
+import { isGranted } from "../node-api/system/permissions.ts";
 
 const inspector = lazyBuiltin<typeof import("node:inspector")>("node:inspector");
 

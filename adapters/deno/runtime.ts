@@ -1,5 +1,5 @@
 import type { Bytes } from "../../core/types/bytes.ts";
-import type { OutputDescriptor } from "../node-api/output-sink.ts";
+import type { OutputDescriptor } from "../node-api/host/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { aesGcm } from "../shared/aes-gcm.ts";
 import { selfHealingListeners } from "./self-healing-listener.ts";

@@ -7,8 +7,6 @@
 import type { Server, Socket } from "node:net";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { lazyBuiltin } from "../node-api/builtin.ts";
-import { isResourceExhaustion } from "../node-api/go-errors.ts";
 import {
   closeServer,
   type ListenTarget,
@@ -16,8 +14,10 @@ import {
   listenTargetOf,
   type MakeServer,
   type OpenListener,
-} from "../node-api/listener.ts";
-import { removeStaleSocket } from "../node-api/stale-socket.ts";
+} from "../node-api/net/listener.ts";
+import { removeStaleSocket } from "../node-api/net/stale-socket.ts";
+import { lazyBuiltin } from "../node-api/system/builtin.ts";
+import { isResourceExhaustion } from "../node-api/system/go-errors.ts";
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");
 

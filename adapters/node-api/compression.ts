@@ -1,6 +1,6 @@
 import type { Compression } from "../../core/ports/compression.ts";
 import { compression as overStreams } from "../shared/compression.ts";
-import { lazyBuiltin } from "./builtin.ts";
+import { lazyBuiltin } from "./system/builtin.ts";
 
 const zlib = lazyBuiltin<typeof import("node:zlib")>("node:zlib");
 

@@ -10,7 +10,7 @@ import { type Crypto, nonceLength, type Sha256, tagLength } from "../../core/por
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { assert } from "../../core/types/errors.ts";
-import { lazyBuiltin } from "./builtin.ts";
+import { lazyBuiltin } from "./system/builtin.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 

@@ -31,25 +31,25 @@ import { certificates } from "../shared/certificates.ts";
 import { createHttpClient } from "../shared/http-client.ts";
 import { createRandom, seedFromBytes } from "../shared/random.ts";
 import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../shared/telemetry.ts";
-import { ConnectionAdmission } from "./admission.ts";
-import { createClock } from "./clock.ts";
 import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
-import { createDatagrams, exchange, joinMulticastGroup } from "./datagrams.ts";
-import { createFileWatchOfDisk } from "./file-watch.ts";
-import { garbageLimiter } from "./garbage.ts";
-import { createHost } from "./host.ts";
-import { createHttpServer } from "./http-server.ts";
-import { createHttp2 } from "./http2.ts";
-import type { OpenListener } from "./listener.ts";
-import { v8Memory } from "./memory.ts";
-import { createDnsResolver } from "./names.ts";
-import type { OutputSinkOptions } from "./output-sink.ts";
-import { createProcesses } from "./processes.ts";
-import { ExhaustionRetrier } from "./resource-exhaustion.ts";
-import { SocketStream } from "./socket-stream.ts";
-import { connectSocket, createStreams } from "./streams.ts";
-import { createTls } from "./tls.ts";
+import { createHost } from "./host/host.ts";
+import type { OutputSinkOptions } from "./host/output-sink.ts";
+import { createHttpServer } from "./http/http-server.ts";
+import { createHttp2 } from "./http/http2.ts";
+import { ConnectionAdmission } from "./net/admission.ts";
+import { createDatagrams, exchange, joinMulticastGroup } from "./net/datagrams.ts";
+import type { OpenListener } from "./net/listener.ts";
+import { createDnsResolver } from "./net/names.ts";
+import { SocketStream } from "./net/socket-stream.ts";
+import { connectSocket, createStreams } from "./net/streams.ts";
+import { createProcesses } from "./processes/processes.ts";
+import { createFileWatchOfDisk } from "./storage/file-watch.ts";
+import { createClock } from "./system/clock.ts";
+import { garbageLimiter } from "./system/garbage.ts";
+import { v8Memory } from "./system/memory.ts";
+import { ExhaustionRetrier } from "./system/resource-exhaustion.ts";
+import { createTls } from "./tls/tls.ts";
 
 /** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
 const bindTimeout: Millis = 1_000;
@@ -170,9 +170,9 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       connect: async (to, options) =>
         new SocketStream(await resourceExhaustion.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
     }),
-    bootId: () => import("./boot-id.ts").then(({ bootId }) => bootId()),
+    bootId: () => import("./system/boot-id.ts").then(({ bootId }) => bootId()),
     async openStorage(dataDirectory) {
-      const { openStorage } = await import("./storage.ts");
+      const { openStorage } = await import("./storage/storage.ts");
       return openStorage({ dataDirectory, clock, crypto, logger, warnings });
     },
   };

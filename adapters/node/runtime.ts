@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
-import { lazyBuiltin } from "../node-api/builtin.ts";
-import type { OutputDescriptor } from "../node-api/output-sink.ts";
+import type { OutputDescriptor } from "../node-api/host/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
+import { lazyBuiltin } from "../node-api/system/builtin.ts";
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");
 

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync } from "no
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { replaceProcess } from "../../adapters/node/launcher/replace-process.mjs";
-import { keepTerminalMode } from "../../adapters/node-api/terminal.mjs";
+import { keepTerminalMode } from "../../adapters/node-api/host/terminal.mjs";
 import { chosenRuntime, findProgram, isWindows, root, thisRuntime } from "./process.mjs";
 import { runtimePath, scriptCommand } from "./runtimes.mjs";
 

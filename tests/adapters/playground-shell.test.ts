@@ -1,6 +1,6 @@
 /** The playground's shell against its cluster. tests/targets has the page around it. */
 
-import { createClock } from "../../adapters/node-api/clock.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { webCrypto } from "../../adapters/web/crypto.ts";
 import { webHost } from "../../adapters/web/host.ts";
 import { type Cluster, startCluster } from "../../playground/cluster/cluster.ts";

@@ -8,9 +8,9 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { openStorage } from "../../adapters/node-api/storage.ts";
+import { openStorage } from "../../adapters/node-api/storage/storage.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { loadRaft, RaftDriver } from "../../core/raft/driver.ts";
 import { raftTiming } from "../../core/raft/messages.ts";
 import { seededRandom, silent } from "../support/raft-driver.ts";

@@ -2,8 +2,8 @@
 import { after, before } from "node:test";
 import { createClient as createFetchClient } from "../../adapters/client/mesh/fetch.ts";
 import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
-import { createTls } from "../../adapters/node-api/tls.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
+import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { certificates } from "../../adapters/shared/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http-message.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";

@@ -1,8 +1,8 @@
 /** The procedure of docs/guides/recovery.md for a committed entry that cannot be applied. */
 import { after } from "node:test";
-import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { openStorage } from "../../adapters/node-api/storage.ts";
+import { openStorage } from "../../adapters/node-api/storage/storage.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { encode } from "../../core/codec/cbor.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
 import { utf8 } from "../../core/types/bytes.ts";

@@ -2,7 +2,7 @@
  * Each bound is a few times the most work that was seen. A constant stands for work that a limit
  * ends, and a factor for work that is linear in the input.
  */
-import { FrameFloodDetector } from "../../adapters/node-api/http2-meter.ts";
+import { FrameFloodDetector } from "../../adapters/node-api/http/http2-meter.ts";
 import { readResponseBody, readResponseHead } from "../../adapters/shared/http-message.ts";
 import { Http2Connection } from "../../core/agent/checks/http2.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";

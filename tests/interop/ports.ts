@@ -1,11 +1,11 @@
 /** The ports that a pool and an RPC server need, over the platform's sockets. */
 import assert from "node:assert/strict";
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { createDatagrams } from "../../adapters/node-api/datagrams.ts";
-import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
-import { createStreams } from "../../adapters/node-api/streams.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createDatagrams } from "../../adapters/node-api/net/datagrams.ts";
+import { createStreams } from "../../adapters/node-api/net/streams.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
 import { createRandom, seedOf } from "../../adapters/shared/random.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";

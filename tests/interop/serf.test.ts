@@ -2,7 +2,7 @@
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeFileStore } from "../../adapters/node-api/files.ts";
+import { NodeFileStore } from "../../adapters/node-api/storage/files.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import { fromBase64, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -1,9 +1,9 @@
 /** The charges of each listener. tests/program/hostile-peers.test.ts measures their effect. */
 import { Buffer } from "node:buffer";
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
-import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
-import { createStreams } from "../../adapters/node-api/streams.ts";
+import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createStreams } from "../../adapters/node-api/net/streams.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
 import { encodeAll } from "../../core/codec/msgpack.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";

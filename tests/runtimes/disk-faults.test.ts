@@ -6,12 +6,12 @@
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createClock } from "../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { NodeDirectory } from "../../adapters/node-api/directory.ts";
-import { type FileSystem, nodeFileSystem } from "../../adapters/node-api/file-system.ts";
-import { NodeFileStore } from "../../adapters/node-api/files.ts";
-import { openStorage } from "../../adapters/node-api/storage.ts";
+import { NodeDirectory } from "../../adapters/node-api/storage/directory.ts";
+import { type FileSystem, nodeFileSystem } from "../../adapters/node-api/storage/file-system.ts";
+import { NodeFileStore } from "../../adapters/node-api/storage/files.ts";
+import { openStorage } from "../../adapters/node-api/storage/storage.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
 import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
 import { collect, entry, stream } from "../../adapters/storage/test-data.ts";

@@ -2,9 +2,9 @@
  * The system forgets the address of a client that has reset its connection, but not its request.
  */
 import { execFileSync } from "node:child_process";
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { emptyBytes } from "../../core/types/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";

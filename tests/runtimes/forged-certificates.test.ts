@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
-import { createTls } from "../../adapters/node-api/tls.ts";
+import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { forgeriesOf, poseAsServer } from "../support/impostor.ts";

@@ -1,6 +1,5 @@
 /** The limits of the HTTP server. The test controls the clock. */
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
+
 import {
   createHttpServer,
   idleTimeout,
@@ -8,10 +7,12 @@ import {
   readRequestTimeout,
   timeoutSweepInterval,
   writeTimeout,
-} from "../../adapters/node-api/http-server.ts";
-import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
-import { createStreams } from "../../adapters/node-api/streams.ts";
-import { createTls } from "../../adapters/node-api/tls.ts";
+} from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createStreams } from "../../adapters/node-api/net/streams.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
+import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";

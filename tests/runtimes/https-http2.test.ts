@@ -1,6 +1,6 @@
 /** HTTP/2 at a listener with TLS. tests/contract/http2.ts has the floods that the port resists. */
 import { Buffer } from "node:buffer";
-import { streamsPerConnectionMax } from "../../adapters/node-api/http-server.ts";
+import { streamsPerConnectionMax } from "../../adapters/node-api/http/http-server.ts";
 import type { DirectRequest, DirectResponse, HttpServeOptions } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { emptyBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";

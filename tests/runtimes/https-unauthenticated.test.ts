@@ -1,9 +1,9 @@
 /** Connections that begin no handshake do not keep others from the HTTPS port. */
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { assert, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";

@@ -3,11 +3,11 @@
  * lost its power is never noticed. Linux shows the timer of each connection.
  */
 import { readFileSync } from "node:fs";
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createClock } from "../../adapters/node-api/clock.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
-import { ExhaustionRetrier } from "../../adapters/node-api/resource-exhaustion.ts";
-import { createStreams } from "../../adapters/node-api/streams.ts";
+import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
+import { createStreams } from "../../adapters/node-api/net/streams.ts";
+import { createClock } from "../../adapters/node-api/system/clock.ts";
+import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";

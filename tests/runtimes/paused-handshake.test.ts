@@ -1,6 +1,7 @@
 /** A pause of a listener does not make the handshakes of its clients time out. */
-import { ConnectionAdmission } from "../../adapters/node-api/admission.ts";
-import { createHttpServer } from "../../adapters/node-api/http-server.ts";
+
+import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
+import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";

@@ -3,7 +3,7 @@ import { createServer, type Server, Socket } from "node:net";
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
 import { selfHealingListeners } from "../../adapters/deno/self-healing-listener.ts";
 import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
-import { connectSocket } from "../../adapters/node-api/streams.ts";
+import { connectSocket } from "../../adapters/node-api/net/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
 import { deferred } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";

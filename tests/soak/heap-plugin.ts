@@ -3,7 +3,7 @@
  * inspector in common.
  */
 import { createServer, type ListenOptions } from "node:net";
-import { v8Memory } from "../../adapters/node-api/memory.ts";
+import { v8Memory } from "../../adapters/node-api/system/memory.ts";
 
 declare const Bun: { gc(isSynchronous: true): number } | undefined;
 

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/api/client-credentials.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { grantedEnvironment } from "../../node-api/permissions.ts";
+import { grantedEnvironment } from "../../node-api/system/permissions.ts";
 import { ConsulError } from "../errors.ts";
 import { createAgentFetch } from "../node-http/agent-fetch.ts";
 import { tls } from "../node-http/dial.ts";

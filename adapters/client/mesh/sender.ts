@@ -1,6 +1,6 @@
 /** Sends the attempts of `proconsul/fetch` on Node, Bun and Deno. They never take a proxy. */
 import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
-import type { ClientTlsOptions } from "../../node-api/tls.ts";
+import type { ClientTlsOptions } from "../../node-api/tls/tls.ts";
 import { pickOptions } from "../arguments.ts";
 import { runDetached } from "../context.ts";
 import { unlessAborted } from "../fetch/call.ts";

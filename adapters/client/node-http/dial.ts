@@ -5,10 +5,10 @@ import { setTimeout } from "node:timers";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { Address, ByteStream, Clock, Tls } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { createClock } from "../../node-api/clock.ts";
-import { SocketStream } from "../../node-api/socket-stream.ts";
-import { connectTo } from "../../node-api/streams.ts";
-import { createTls } from "../../node-api/tls.ts";
+import { SocketStream } from "../../node-api/net/socket-stream.ts";
+import { connectTo } from "../../node-api/net/streams.ts";
+import { createClock } from "../../node-api/system/clock.ts";
+import { createTls } from "../../node-api/tls/tls.ts";
 import { abortable } from "../waiting.ts";
 
 const writeErrorDelay = 1000;

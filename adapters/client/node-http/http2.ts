@@ -6,7 +6,7 @@ import { Duplex, Readable } from "node:stream";
 import { setImmediate } from "node:timers";
 import type { Timer } from "../../../core/ports/clock.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { deferDestroy, stallTimeout } from "../../node-api/http2.ts";
+import { deferDestroy, stallTimeout } from "../../node-api/http/http2.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { abortable } from "../waiting.ts";
 import { clock, type Route } from "./dial.ts";

@@ -3,7 +3,7 @@
  * been started. A line "#!" cannot pass flags on every system, so a command that needs flags of
  * Node starts Node again.
  */
-import { requireValidEncoding } from "../../node-api/start-encoding.ts";
+import { requireValidEncoding } from "../../node-api/host/start-encoding.ts";
 import { isLongRunning } from "./long-running.ts";
 import { exitWithParent, replaceProcess } from "./replace-process.mjs";
 

@@ -1,5 +1,5 @@
-import { controlGroupLimit } from "../../node-api/memory.ts";
-import { readOptionalText } from "../../node-api/permissions.ts";
+import { controlGroupLimit } from "../../node-api/system/memory.ts";
+import { readOptionalText } from "../../node-api/system/permissions.ts";
 import { isLongRunning } from "./long-running.ts";
 
 /**

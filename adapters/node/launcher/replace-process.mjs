@@ -1,5 +1,5 @@
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
-import { keepTerminalMode } from "../../node-api/terminal.mjs";
+import { keepTerminalMode } from "../../node-api/host/terminal.mjs";
 
 const isWindows = process.platform === "win32";
 const signals = ["SIGINT", "SIGHUP", ...(isWindows ? ["SIGBREAK"] : ["SIGTERM", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGWINCH"])];

@@ -1,4 +1,4 @@
-import { BackgroundOutput } from "../../../adapters/node-api/background-output.ts";
+import { BackgroundOutput } from "../../../adapters/node-api/host/background-output.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

@@ -9,19 +9,19 @@ import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { bootId } from "../../../adapters/node-api/boot-id.ts";
-import { createClock } from "../../../adapters/node-api/clock.ts";
-import { NodeDirectory } from "../../../adapters/node-api/directory.ts";
+import { NodeDirectory } from "../../../adapters/node-api/storage/directory.ts";
 import {
   fileLockName,
   type LockOptions,
   lockDirectory,
   lockName,
   requireUnlocked,
-} from "../../../adapters/node-api/directory-lock.ts";
-import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
-import { NodeFileStore } from "../../../adapters/node-api/files.ts";
-import { withLivenessSockets } from "../../../adapters/node-api/liveness-socket.ts";
+} from "../../../adapters/node-api/storage/directory-lock.ts";
+import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/storage/file-system.ts";
+import { NodeFileStore } from "../../../adapters/node-api/storage/files.ts";
+import { withLivenessSockets } from "../../../adapters/node-api/storage/liveness-socket.ts";
+import { bootId } from "../../../adapters/node-api/system/boot-id.ts";
+import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { text, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 

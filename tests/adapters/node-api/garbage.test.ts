@@ -1,4 +1,4 @@
-import { garbageLimiter } from "../../../adapters/node-api/garbage.ts";
+import { garbageLimiter } from "../../../adapters/node-api/system/garbage.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const mebibyte = 1024 * 1024;

@@ -1,4 +1,4 @@
-import { goErrorText } from "../../../adapters/node-api/go-errors.ts";
+import { goErrorText } from "../../../adapters/node-api/system/go-errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("Go's text for an error", () => {

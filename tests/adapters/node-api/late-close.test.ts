@@ -1,5 +1,5 @@
-import { createClock } from "../../../adapters/node-api/clock.ts";
-import { createPerAddressDatagrams } from "../../../adapters/node-api/every-address.ts";
+import { createPerAddressDatagrams } from "../../../adapters/node-api/net/every-address.ts";
+import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

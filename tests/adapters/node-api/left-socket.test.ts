@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
-import { removeStaleSocket } from "../../../adapters/node-api/stale-socket.ts";
+import { removeStaleSocket } from "../../../adapters/node-api/net/stale-socket.ts";
 import { assert, describe, itExceptOn } from "../../support/harness.ts";
 
 const needsSocketFiles = { win32: "a named pipe leaves no file" };

@@ -1,4 +1,4 @@
-import { controlGroupLimit } from "../../../adapters/node-api/memory.ts";
+import { controlGroupLimit } from "../../../adapters/node-api/system/memory.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const limitOf = (groups: string, files: Readonly<Record<string, string>>) =>

@@ -1,7 +1,8 @@
 /** The adapters read the outputs and errors of Windows and macOS. */
-import { socketErrorText } from "../../../adapters/node-api/go-errors.ts";
-import { findDefaultRoute } from "../../../adapters/node-api/interfaces.ts";
-import { firstWordOf } from "../../../adapters/node-api/invocation.ts";
+
+import { findDefaultRoute } from "../../../adapters/node-api/net/interfaces.ts";
+import { firstWordOf } from "../../../adapters/node-api/processes/invocation.ts";
+import { socketErrorText } from "../../../adapters/node-api/system/go-errors.ts";
 import { assert, it } from "../../support/harness.ts";
 
 it("firstWordOf returns the name that cmd looks up", () => {

@@ -1,4 +1,4 @@
-import { OutputTail } from "../../../adapters/node-api/processes.ts";
+import { OutputTail } from "../../../adapters/node-api/processes/processes.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";

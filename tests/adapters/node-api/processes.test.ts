@@ -1,8 +1,8 @@
 /** Output that comes after the end of its command. The test controls the clock. */
 import { PassThrough } from "node:stream";
-import { LeftoverOutputs, leftoverOutputsMax, OutputReader } from "../../../adapters/node-api/process-output.ts";
-import { createProcesses } from "../../../adapters/node-api/processes.ts";
-import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
+import { LeftoverOutputs, leftoverOutputsMax, OutputReader } from "../../../adapters/node-api/processes/process-output.ts";
+import { createProcesses } from "../../../adapters/node-api/processes/processes.ts";
+import { ExhaustionRetrier } from "../../../adapters/node-api/system/resource-exhaustion.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { script } from "../../support/child-script.ts";
 import { assert, describe, it } from "../../support/harness.ts";

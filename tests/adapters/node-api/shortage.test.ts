@@ -2,11 +2,11 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createClock } from "../../../adapters/node-api/clock.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/file-system.ts";
-import { ExhaustionRetrier } from "../../../adapters/node-api/resource-exhaustion.ts";
-import { openStorage } from "../../../adapters/node-api/storage.ts";
+import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/storage/file-system.ts";
+import { openStorage } from "../../../adapters/node-api/storage/storage.ts";
+import { createClock } from "../../../adapters/node-api/system/clock.ts";
+import { ExhaustionRetrier } from "../../../adapters/node-api/system/resource-exhaustion.ts";
 import { collect, entry, stream } from "../../../adapters/storage/test-data.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { Warnings } from "../../../core/warnings/warnings.ts";

@@ -1,6 +1,6 @@
 /** The words in which a stream reports the failure of its socket. */
 import { Socket } from "node:net";
-import { SocketStream } from "../../../adapters/node-api/socket-stream.ts";
+import { SocketStream } from "../../../adapters/node-api/net/socket-stream.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 function readFailing(error: Error): Promise<unknown> {

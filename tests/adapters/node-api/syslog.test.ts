@@ -1,4 +1,4 @@
-import { writeToSyslog } from "../../../adapters/node-api/host.ts";
+import { writeToSyslog } from "../../../adapters/node-api/host/host.ts";
 import { assert, itExceptOn } from "../../support/harness.ts";
 import { temporaryFolder } from "../../support/system.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

@@ -1,4 +1,4 @@
-import { createClock } from "../../../adapters/node-api/clock.ts";
+import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { SharedTurns } from "../../../core/limits/turns.ts";

@@ -1,6 +1,6 @@
-import { readHead } from "../../../adapters/node-api/http-connection/grammar.ts";
-import type { RequestHead } from "../../../adapters/node-api/http-connection/head.ts";
-import { IncomingRequest } from "../../../adapters/node-api/http-connection/request.ts";
+import { readHead } from "../../../adapters/node-api/http/connection/grammar.ts";
+import type { RequestHead } from "../../../adapters/node-api/http/connection/head.ts";
+import { IncomingRequest } from "../../../adapters/node-api/http/connection/request.ts";
 import { type Account, ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import type { UrlToQueryCache } from "../../../plugins/http/hot-reads.ts";

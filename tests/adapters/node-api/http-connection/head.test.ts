@@ -1,5 +1,5 @@
-import { readHead } from "../../../../adapters/node-api/http-connection/grammar.ts";
-import { headerIn, type RequestHead } from "../../../../adapters/node-api/http-connection/head.ts";
+import { readHead } from "../../../../adapters/node-api/http/connection/grammar.ts";
+import { headerIn, type RequestHead } from "../../../../adapters/node-api/http/connection/head.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 

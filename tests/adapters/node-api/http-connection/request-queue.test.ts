@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { createClock } from "../../../../adapters/node-api/clock.ts";
-import { Exchange } from "../../../../adapters/node-api/http-connection/exchange.ts";
-import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http-connection/http-connection.ts";
-import { RequestQueue } from "../../../../adapters/node-api/http-connection/request-queue.ts";
+import { Exchange } from "../../../../adapters/node-api/http/connection/exchange.ts";
+import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http/connection/http-connection.ts";
+import { RequestQueue } from "../../../../adapters/node-api/http/connection/request-queue.ts";
+import { createClock } from "../../../../adapters/node-api/system/clock.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
 import { SharedTurns } from "../../../../core/limits/turns.ts";

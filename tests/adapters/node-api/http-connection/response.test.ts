@@ -1,4 +1,4 @@
-import { encodeResponse } from "../../../../adapters/node-api/http-connection/response.ts";
+import { encodeResponse } from "../../../../adapters/node-api/http/connection/response.ts";
 import type { DirectResponse } from "../../../../core/ports/http.ts";
 import { text, utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -1,5 +1,5 @@
 /** UDP checks, and checks of services of the operating system. */
-import { serviceQuery } from "../../../../adapters/node-api/service-query.ts";
+import { serviceQuery } from "../../../../adapters/node-api/processes/service-query.ts";
 import { runUdp } from "../../../../core/agent/checks/connections.ts";
 import type { ProcessCommand, ProcessResult } from "../../../../core/ports/mod.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";

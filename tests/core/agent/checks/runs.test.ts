@@ -1,5 +1,5 @@
 /** The rules that all types of checks share, and the frames of gRPC and H2PING checks. */
-import { serviceQuery } from "../../../../adapters/node-api/service-query.ts";
+import { serviceQuery } from "../../../../adapters/node-api/processes/service-query.ts";
 import { decodeHeaders, encodeHeaders } from "../../../../core/codec/hpack.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";

@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
-import { NodeFileStore } from "../../../../adapters/node-api/files.ts";
+import { NodeFileStore } from "../../../../adapters/node-api/storage/files.ts";
 import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";

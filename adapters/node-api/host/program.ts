@@ -1,0 +1,29 @@
+import { lazyBuiltin } from "../system/builtin.ts";
+import { isGranted } from "../system/permissions.ts";
+
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
+
+/**
+ * Programs in Go go on after these signals. The runtimes end at most of them, and Node opens a
+ * debugger at SIGUSR1.
+ */
+const ignoredSignals = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR"] as const;
+const shortName = "/proc/self/comm";
+
+/**
+ * Makes this process look like a program in Go from outside: in lists of processes, where `pgrep`
+ * and `killall` find it by its name, and to those who send signals.
+ */
+export function setProcessIdentity(name: string, args: readonly string[]): void {
+  // Bun and Deno can list signals of Unix on Windows, too.
+  const known = process.platform === "win32" ? {} : os().constants.signals;
+  for (const signal of ignoredSignals) if (signal in known) process.on(signal, () => {});
+  process.title = [name, ...args].join(" ");
+  try {
+    // The title has also become the short name, cut off after 15 characters.
+    if (isGranted({ name: "write", path: shortName })) fs().writeFileSync(shortName, name);
+  } catch {
+    // Only Linux has this file.
+  }
+}

@@ -1,0 +1,361 @@
+/**
+ * `Http2` over node:http2, which all three runtimes can run on any duplex stream.
+ *
+ *   connection ──► FrameFloodDetector ──a few frames at a time──► node:http2 ──► streams
+ *              ◄──────────────────────────────────────────────────┘
+ *
+ * The runtimes differ in the floods that they resist, and none of them gives way to other work. So
+ * the bounds are here and in http2-meter.ts, and are the same everywhere.
+ */
+import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
+import type { Duplex } from "node:stream";
+import { bufferOverheadBytes, type ConnectionAccount, unlimitedAccount } from "../../../core/limits/connection-budget.ts";
+import { SharedTurns } from "../../../core/limits/turns.ts";
+import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
+import type { ByteStream } from "../../../core/ports/streams.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
+import type { Bytes } from "../../../core/types/bytes.ts";
+import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { lazyBuiltin } from "../system/builtin.ts";
+import { headCopies } from "./connection/head.ts";
+import { FrameFloodDetector, headersMax, resetRateLimitOf } from "./http2-meter.ts";
+import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
+
+const http2 = lazyBuiltin<typeof import("node:http2")>("node:http2");
+const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
+
+/** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
+const sessionMegabytesMax = 512;
+/** The memory of a session, of a stream with a request that waits, and of one of its headers. */
+const [sessionBytes, streamBytes, headerBytes] = [96 * 1024, 16 * 1024, 128];
+/** A connection ends when its refused streams have cost so much more than its accepted ones. */
+const refusedBytesMax = 8 * 1024 * 1024;
+/**
+ * The most time in which a session takes no input although it could write. After some malformed
+ * frames, Node's session stops reading for ever, and reports no error.
+ */
+export const stallTimeout: Millis = 3_000;
+/** The turns of the event loop that a runtime gets to report a request. */
+const reportTurnsMax = 4;
+/** The time in which a peer can read the last frames, before its connection is closed. */
+const lingerTimeout: Millis = 1_000;
+
+export function createHttp2(clock: Clock): Http2 {
+  const turns = new SharedTurns(clock);
+  return {
+    serve: (connection, options) => new ServerSession(connection, options, clock, turns),
+    connect: (connection) => new ClientSession(connection, clock, turns),
+  };
+}
+
+class ServerSession implements Http2Session {
+  readonly closed: Promise<Error | undefined>;
+  readonly #link: Link<NodeSession>;
+  readonly #options: Http2ServeOptions;
+  /** Answers go on for a moment after their streams were reset. */
+  #activeRequests = 0;
+  readonly #account: ConnectionAccount;
+  /** The streams with a body, by their IDs. */
+  readonly #uploads = new Map<number, ServerStream>();
+  #unfinishedHeaderBytes = 0;
+  #refusedBytes = 0;
+  /** The requests that the runtime has reported, or that are known to be dropped. */
+  #knownRequests = 0;
+  #isCounting = false;
+
+  constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
+    const { streamsMax, headerBytesMax } = options;
+    const resets = resetRateLimitOf(streamsMax);
+    const settings = {
+      settings: { maxConcurrentStreams: streamsMax, maxHeaderListSize: headerBytesMax },
+      maxHeaderListPairs: headersMax,
+      maxSessionMemory: sessionMegabytesMax,
+      streamResetBurst: resets.burst,
+      streamResetRate: resets.perSecond,
+    };
+    const meter = new FrameFloodDetector(clock, options, (reason) => this.#link.fail(reason));
+    this.#options = options;
+    this.#account = connection.account ?? unlimitedAccount;
+    const pacing = {
+      clock,
+      turns,
+      meter,
+      charge: (length: number) => {
+        this.#chargeFrames(meter, length);
+        if (!this.#isCounting && meter.requests > this.#knownRequests) void this.#countDropped(meter.requests);
+      },
+    };
+    this.#link = new Link(connection, pacing, (duplex) => http2().performServerHandshake(duplex, settings));
+    this.#link.session.on("stream", (stream: ServerHttp2Stream, _headers: unknown, flags: number, raw: string[]) => {
+      this.#knownRequests++;
+      const hasBody = (flags & http2().constants.NGHTTP2_FLAG_END_STREAM) === 0;
+      void this.#handleRequest(new ServerStream(stream, raw, hasBody, this.#account, this.#link), stream.id as number);
+    });
+    this.closed = this.#link.closed;
+    if (!this.#account.take(sessionBytes)) this.#link.fail("too little memory is left for this client");
+  }
+
+  close(): void {
+    this.#link.session.close();
+  }
+
+  /** Charges what the runtime will keep of the next `length` bytes, before it gets them. */
+  #chargeFrames({ dataStreams, unfinishedHeaderBytes }: FrameFloodDetector, length: number): void {
+    // The content of a frame is a view, which keeps all bytes that came with it in memory.
+    for (let at = 0; at < dataStreams.length; at++) {
+      const id = dataStreams[at] as number;
+      this.#uploads.get(id)?.charge(bufferOverheadBytes + (id === dataStreams[at - 1] ? 0 : length));
+    }
+    if (unfinishedHeaderBytes === this.#unfinishedHeaderBytes) return;
+    this.#account.give(this.#unfinishedHeaderBytes);
+    this.#unfinishedHeaderBytes = unfinishedHeaderBytes;
+    this.#account.charge(unfinishedHeaderBytes);
+  }
+
+  /**
+   * A runtime drops some requests without a report, such as those with too many headers. Deno keeps
+   * their memory for a while, so they count as refused ones of the largest size.
+   */
+  async #countDropped(requests: number): Promise<void> {
+    this.#isCounting = true;
+    for (let turn = 0; turn < reportTurnsMax; turn++) await new Promise((resolve) => setImmediate(resolve));
+    this.#isCounting = false;
+    const dropped = requests - this.#knownRequests;
+    if (dropped <= 0 || this.#link.isBusy || this.#link.session.closed) return;
+    this.#knownRequests = requests;
+    this.#countRefused(dropped * headCopies * this.#options.headerBytesMax);
+  }
+
+  async #handleRequest(stream: ServerStream, id: number): Promise<void> {
+    const { streamsMax, headerBytesMax } = this.#options;
+    const { NGHTTP2_REFUSED_STREAM } = http2().constants;
+    const length = stream.headers.reduce((sum, text) => sum + text.length, 0);
+    const cost = streamBytes + headCopies * length + (headerBytes * stream.headers.length) / 2;
+    // A runtime may apply its settings only when the client has acknowledged them.
+    if (length > headerBytesMax) return this.#fail(`headers have more than ${headerBytesMax} bytes`, cost);
+    // A client must not start more work by resetting the streams that count (CVE-2023-44487).
+    if (this.#activeRequests >= 2 * streamsMax) return stream.reset(NGHTTP2_REFUSED_STREAM);
+    if (!this.#account.take(cost, true)) return this.#refuse(stream, cost);
+    this.#refusedBytes = Math.max(0, this.#refusedBytes - streamBytes);
+    this.#link.adopt(stream);
+    if (stream.hasBody) this.#uploads.set(id, stream);
+    this.#activeRequests++;
+    // The client learns of a failure by the reset.
+    await this.#options.handleRequest(stream).catch(() => {});
+    this.#activeRequests--;
+    stream.reset();
+    if (this.#uploads.delete(id)) stream.settle();
+    this.#account.give(cost);
+  }
+
+  /** A reset needs no window, so the client cannot make it wait. */
+  #refuse(stream: ServerStream, cost: number): void {
+    stream.reset(http2().constants.NGHTTP2_REFUSED_STREAM);
+    this.#countRefused(cost);
+  }
+
+  #countRefused(cost: number): void {
+    this.#refusedBytes += cost;
+    if (this.#refusedBytes > refusedBytesMax) this.#fail("the client keeps exceeding its share of the memory", cost);
+  }
+
+  /** The runtime may keep the last headers until the connection has ended. */
+  #fail(reason: string, cost: number): void {
+    this.#link.fail(reason);
+    this.#account.charge(cost);
+  }
+}
+
+class ClientSession implements Http2Client {
+  readonly closed: Promise<Error | undefined>;
+  readonly #link: Link<ClientHttp2Session>;
+
+  constructor(connection: ByteStream, clock: Clock, turns: SharedTurns) {
+    this.#link = new Link(connection, { clock, turns }, (duplex) =>
+      http2().connect("http://localhost", { createConnection: () => duplex, settings: { enablePush: false } }),
+    );
+    this.closed = this.#link.closed;
+  }
+
+  request(headers: readonly string[], body: Bytes): NodeStream {
+    const { session } = this.#link;
+    if (session.closed || session.destroyed)
+      throw new AgentError("connection-closed", { message: "http2: the session has ended" });
+    const sent = session.request(headersObject(headers), { endStream: false });
+    const stream = new NodeStream(sent, []);
+    for (const event of ["response", "trailers"])
+      sent.on(event, (received: object) => stream.headers.push(...Object.entries(received).flat().map(String)));
+    this.#link.adopt(stream);
+    sent.end(body);
+    return stream;
+  }
+
+  close(): void {
+    this.#link.session.close();
+  }
+}
+
+interface Pacing {
+  readonly clock: Clock;
+  readonly turns: SharedTurns;
+  /** Only a server has these. */
+  readonly meter?: FrameFloodDetector;
+  readonly charge?: (length: number) => void;
+}
+
+/** Moves bytes between a connection and a session of the runtime, and ends them together. */
+class Link<Session extends NodeSession> {
+  readonly session: Session;
+  readonly closed: Promise<Error | undefined>;
+  readonly #connection: ByteStream;
+  readonly #pacing: Pacing;
+  readonly #duplex: Duplex;
+  readonly #streams = new Set<NodeStream | ServerStream>();
+  #error: Error | undefined;
+  #isClosing = false;
+  #drained: Promise<void> | undefined;
+  #isBlocked = false;
+  /** The charge for what the session has written while the connection was blocked. */
+  #queuedBytes = 0;
+  /** Called when the session wants more input, or has ended. */
+  #whenWanted: (() => void) | undefined;
+
+  constructor(connection: ByteStream, pacing: Pacing, open: (duplex: Duplex) => Session) {
+    this.#connection = connection;
+    this.#pacing = pacing;
+    this.#duplex = new (nodeStream().Duplex)({
+      read: () => this.#whenWanted?.(),
+      writev: (pieces, done) => this.#write(Buffer.concat(pieces.map(({ chunk }) => chunk as Bytes)), done),
+      write: (chunk: Bytes, _encoding, done) => this.#write(chunk, done),
+    });
+    this.#duplex.on("error", () => {}); // the session reports it
+    for (const event of ["finish", "close"]) this.#duplex.on(event, () => void this.#end());
+    this.#chargeQueuedWrites();
+    this.session = open(this.#duplex);
+    deferDestroy(this.session);
+    this.session.on("error", (error) => this.fail(messageOf(error)));
+    this.closed = this.#run();
+  }
+
+  /** The session may not have seen all of its input yet. */
+  get isBusy(): boolean {
+    return this.#duplex.readableLength > 0 || this.#duplex.writableLength > 0;
+  }
+
+  /** Defined while the connection is full. Settles when the peer has read what was written. */
+  get blocked(): Promise<void> | undefined {
+    return this.#isBlocked ? this.#drained : undefined;
+  }
+
+  adopt(stream: NodeStream | ServerStream): void {
+    this.#streams.add(stream);
+    stream.cancel.addEventListener("abort", () => this.#streams.delete(stream));
+  }
+
+  /** Ends the session, because the peer has broken a rule. */
+  fail(reason: string): void {
+    if (this.#isClosing) return;
+    this.#error ??= new AgentError("connection-closed", { message: `http2: ${reason}` });
+    this.session.destroy();
+    void this.#end();
+  }
+
+  /** Deno's session ignores backpressure, so its frames wait in the duplex stream. */
+  #chargeQueuedWrites(): void {
+    const write = this.#duplex.write.bind(this.#duplex) as (...args: unknown[]) => boolean;
+    this.#duplex.write = (chunk: Bytes, ...rest: unknown[]) => {
+      if (this.#isBlocked) {
+        this.#queuedBytes += chunk.length + bufferOverheadBytes;
+        this.#connection.account?.charge(chunk.length + bufferOverheadBytes);
+      }
+      return write(chunk, ...rest);
+    };
+  }
+
+  #write(bytes: Bytes, done: () => void): void {
+    if (this.#connection.write(bytes)) {
+      done();
+      return;
+    }
+    this.#isBlocked = true;
+    const unblock = (): void => {
+      this.#isBlocked = false;
+      this.#connection.account?.give(this.#queuedBytes);
+      this.#queuedBytes = 0;
+      done();
+    };
+    // The next read reports a failure.
+    this.#drained = this.#connection.drained().then(unblock, unblock);
+  }
+
+  async #run(): Promise<Error | undefined> {
+    const { meter, turns, charge } = this.#pacing;
+    const { host } = this.#connection.remote;
+    try {
+      for (let bytes = await this.#connection.read(); bytes !== undefined; bytes = await this.#connection.read())
+        for (let at = 0; at < bytes.length && !this.#isClosing; ) {
+          const length = meter?.take(bytes, at) ?? bytes.length;
+          charge?.(length);
+          if (!this.#isClosing && !this.#duplex.push(bytes.subarray(at, at + length))) await this.#wanted();
+          at += length;
+          // A peer that does not read must not make answers to its pings pile up.
+          await this.#drained;
+          // A runtime may put the work for these frames off until the current turn ends.
+          if (at < bytes.length || turns.over) await turns.next(host);
+        }
+      // The session gets a turn for the last bytes.
+      await turns.next();
+    } catch {
+      // A broken connection ends the session like a closed one.
+    }
+    this.#isClosing = true;
+    meter?.stop();
+    for (const stream of this.#streams) stream.lost();
+    this.session.destroy();
+    this.#duplex.destroy();
+    this.#connection.abort(closed());
+    return this.#error;
+  }
+
+  /** Waits until the session has taken its input. Ends a session that has stopped. */
+  async #wanted(): Promise<void> {
+    while (!this.#isClosing && this.#duplex.readableLength >= this.#duplex.readableHighWaterMark) {
+      // A session may wait with its input until it can write.
+      await this.#drained;
+      const [drained, length] = [this.#drained, this.#duplex.readableLength];
+      if (this.#isClosing || length === 0) return;
+      const wanted = new Promise<void>((resolve) => {
+        this.#whenWanted = resolve;
+      });
+      await withTimeout(pauseAwareClock(this.#pacing.clock), stallTimeout, wanted).catch(() => {
+        if (drained === this.#drained && length === this.#duplex.readableLength) this.fail("the session has stopped reading");
+      });
+    }
+  }
+
+  /** Closing at once could reset the connection before the peer has read why. */
+  async #end(): Promise<void> {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    this.#whenWanted?.();
+    const { clock, turns } = this.#pacing;
+    await turns.next();
+    const finished = this.#connection.closeWrite().then(() => this.closed);
+    await withTimeout(clock, lingerTimeout, finished).catch(() => this.#connection.abort(closed()));
+  }
+}
+
+/**
+ * Some frames, such as GOAWAY, make node:http2 destroy the session from within its parser. Deno 2.9
+ * then goes on with freed memory, so any peer could crash the process.
+ */
+export function deferDestroy(session: NodeSession): void {
+  const destroy = session.destroy.bind(session);
+  session.destroy = (...args) => queueMicrotask(() => destroy(...args));
+}
+
+function closed(): AgentError {
+  return new AgentError("closed", { message: "use of closed network connection" });
+}

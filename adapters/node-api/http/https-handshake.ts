@@ -1,0 +1,85 @@
+import type { Socket } from "node:net";
+import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
+import { descriptorsRemedy } from "../../../core/limits/descriptors.ts";
+import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
+import {
+  handshakeCost,
+  publicListenerCpuShare,
+  TimeBudget,
+  UnauthenticatedSlots,
+  unauthenticatedCpuShare,
+  unauthenticatedSlotsOf,
+} from "../../../core/limits/unauthenticated.ts";
+import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import type { ByteStream, TlsOptions } from "../../../core/ports/streams.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { SocketStream } from "../net/socket-stream.ts";
+import { handshake, handshakeTimeoutOf } from "../tls/tls.ts";
+
+/** The type of record with which every handshake begins. */
+const handshakeRecord = 22;
+/** Go's answer. Scripts look for its text. */
+const plainHttpResponse = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+
+/** Browsers refuse HTTP/2 over a cipher suite with CBC (RFC 9113, 9.2.2). */
+function protocolsOf({ cipherSuites = [] }: TlsOptions): readonly string[] {
+  return cipherSuites.length > 0 && cipherSuites.every((suite) => suite.includes("_CBC_")) ? ["http/1.1"] : ["h2", "http/1.1"];
+}
+
+/** The handshakes of one listener, within the budgets of unauthenticated callers. */
+export class HttpsHandshakes {
+  readonly #clock: Clock;
+  readonly #slots: UnauthenticatedSlots;
+  /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
+  readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
+  readonly #refusals: RefusalLog;
+
+  constructor(clock: Clock, descriptorsMax: number, refusals: RefusalLog) {
+    this.#clock = clock;
+    this.#refusals = refusals;
+    this.#slots = new UnauthenticatedSlots(unauthenticatedSlotsOf(descriptorsMax));
+    this.#time = {
+      verified: new TimeBudget(clock, unauthenticatedCpuShare, refusals),
+      public: new TimeBudget(clock, publicListenerCpuShare, refusals),
+    };
+  }
+
+  /** Starts TLS on an accepted connection, in bounded time. Resolves with a paused socket. */
+  async run(socket: Socket, options: TlsOptions, account: ConnectionAccount): ReturnType<typeof handshake> {
+    const clock = this.#clock;
+    const stream = new SocketStream(socket, { account });
+    const { host } = stream.remote;
+    const timer = pauseAwareClock(clock).after(handshakeTimeoutOf(options), () => stream.abort(new Error("i/o timeout")));
+    const leave = this.#slots.take(host, () => {
+      const message = `Closing HTTPS connections, because too many handshakes are under way. ${descriptorsRemedy}`;
+      this.#refusals.log(message, { client: host }, "file descriptors");
+      stream.abort(new Error("too many handshakes are under way"));
+    });
+    try {
+      const first = await stream.read();
+      if (first === undefined) throw new Error("EOF");
+      stream.unread(first);
+      if (first[0] !== handshakeRecord) {
+        stream.write(utf8(plainHttpResponse));
+        await stream.closeWrite();
+        throw new Error("the client does not speak TLS");
+      }
+      return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
+        const runHandshake = (over: ByteStream) =>
+          handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
+        const secured = await (options.verifyPeer || options.requestsPeerCertificate
+          ? meteredHandshake(stream, charge, runHandshake)
+          : runHandshake(stream));
+        if (options.verifyPeer) {
+          charge.refund();
+          account.verify();
+        }
+        return secured;
+      });
+    } finally {
+      leave();
+      timer.cancel();
+    }
+  }
+}

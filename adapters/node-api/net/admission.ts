@@ -1,0 +1,105 @@
+import type { Account, AccountOwner, ConnectionBudget } from "../../../core/limits/connection-budget.ts";
+import { connectionSlots, descriptorsAssumed, descriptorsRemedy } from "../../../core/limits/descriptors.ts";
+import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
+import { memoryRemedy, unlimitedMemory } from "../../../core/limits/memory-shares.ts";
+import type { Memory } from "../../../core/ports/memory.ts";
+import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
+
+/** The memory of a socket with one small request that waits. */
+const connectionBytes = 16 * 1024;
+
+/**
+ * Admits connections from others, at whatever port, so that they never take the last file
+ * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
+ * connections to others. And no client can take so many that none are left for another. Each
+ * connection also gets its account in the budget of memory.
+ */
+export class ConnectionAdmission {
+  readonly #descriptorsMax: () => number | undefined;
+  readonly #resourceExhaustion: Pick<ExhaustionRetrier, "log">;
+  /** Throws `config-invalid`, so a listener calls it before it accepts connections. */
+  readonly budget: () => ConnectionBudget;
+  readonly #memory: Pick<Memory, "limits"> | undefined;
+  /** Reading the limits takes too long to do it for each refusal. */
+  #memoryRefusal: string | undefined;
+  #semaphore: FairSemaphore | undefined;
+  #slotsMax: number | undefined;
+
+  constructor(
+    descriptorsMax: () => number | undefined,
+    resourceExhaustion: Pick<ExhaustionRetrier, "log">,
+    budget: () => ConnectionBudget,
+    memory?: Pick<Memory, "limits">,
+  ) {
+    this.#memory = memory;
+    this.budget = budget;
+    this.#descriptorsMax = descriptorsMax;
+    this.#resourceExhaustion = resourceExhaustion;
+  }
+
+  /**
+   * Takes a slot for a connection of this client. False if it can have none. Otherwise `leave`
+   * must follow when the connection has ended.
+   */
+  take(client: string): boolean {
+    this.#semaphore ??= new FairSemaphore(this.slotsMax);
+    if (this.#semaphore.take(client)) return true;
+    this.logLackOfDescriptors(client);
+    return false;
+  }
+
+  logLackOfDescriptors(client: string): void {
+    const message = `Closing connections, because too few file descriptors are left for their client. ${descriptorsRemedy}`;
+    this.#resourceExhaustion.log(message, { client }, "file descriptors");
+  }
+
+  /** Like `take`, but closes a connection of a larger peer without a credential to get its slot. */
+  takeByEviction(client: string, account: Account): boolean {
+    if (!account.evictLargerPeer()) return false;
+    this.#semaphore?.forceTake(client);
+    return true;
+  }
+
+  leave(client: string): void {
+    this.#semaphore?.leave(client);
+  }
+
+  /**
+   * Undefined: the connection must be closed at once. Otherwise `close` must follow. `setting`
+   * names the key from which `configuredBytes` follows.
+   */
+  openAccount(owner: AccountOwner, setting?: string): Account | undefined {
+    const fields = { client: owner.host, port: owner.port };
+    const onRefused: AccountOwner["onRefused"] = (limit) => {
+      const message = limit === "memory" ? this.#describeLackOfMemory() : describeUnverifiedLimit(setting);
+      this.#resourceExhaustion.log(message, fields, "memory for connections");
+    };
+    const evict = (): void => {
+      onRefused("memory");
+      owner.evict();
+    };
+    return this.budget().open({ ...owner, evict, onRefused }, connectionBytes);
+  }
+
+  #describeLackOfMemory(): string {
+    if (this.#memoryRefusal === undefined) {
+      const remedy = memoryRemedy("connections", this.#memory?.limits() ?? unlimitedMemory);
+      this.#memoryRefusal = `Refusing connections and requests, because too little memory is left for their client. ${remedy}`;
+    }
+    return this.#memoryRefusal;
+  }
+
+  get descriptorsMax(): number {
+    return this.#descriptorsMax() ?? descriptorsAssumed;
+  }
+
+  get slotsMax(): number {
+    this.#slotsMax ??= connectionSlots(this.descriptorsMax);
+    return this.#slotsMax;
+  }
+}
+
+function describeUnverifiedLimit(setting: string | undefined): string {
+  const remedy = setting === undefined ? "No setting raises this limit" : `Send an ACL token, or raise ${setting}`;
+  return `Refusing connections and requests, because too little memory is left for a client without a credential. ${remedy}`;
+}

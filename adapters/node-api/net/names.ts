@@ -1,0 +1,67 @@
+import { readFile } from "node:fs/promises";
+import { DnsResolver, type DnsResolverOptions } from "../../../core/dns/names.ts";
+import type { Host } from "../../../core/ports/host.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import { lazyBuiltin } from "../system/builtin.ts";
+import { isGranted } from "../system/permissions.ts";
+
+const dns = lazyBuiltin<typeof import("node:dns/promises")>("node:dns/promises");
+
+/**
+ * On these systems, names also come from places that have no file. There the system's resolver is
+ * asked, at the price of a thread for each name.
+ */
+const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
+/** The runtimes have four threads for names and files together. */
+const systemLookupsMax = 2;
+const resolverFile = "/etc/resolv.conf";
+
+export function createDnsResolver(
+  dependencies: Omit<DnsResolverOptions, "readText" | "systemLookup"> & { readonly host: Host },
+): DnsResolver {
+  const readText = async (path: string): Promise<string | undefined> =>
+    isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
+  // The system's resolver needs no permission to read its files.
+  const usesSystemResolver =
+    systemsWithOtherSources.includes(dependencies.host.platform) || !isGranted({ name: "read", path: resolverFile });
+  // These two only give the default search domain and the order of addresses.
+  const host = {
+    hostname: () => (isGranted({ name: "sys", kind: "hostname" }) ? dependencies.host.hostname() : ""),
+    interfaces: () => (isGranted({ name: "sys", kind: "networkInterfaces" }) ? dependencies.host.interfaces() : []),
+  };
+  return new DnsResolver({
+    ...dependencies,
+    host,
+    readText: dependencies.host.platform === "win32" ? readTextOnWindows : readText,
+    ...(usesSystemResolver ? { systemLookup: new SystemResolver().resolve } : {}),
+  });
+}
+
+/** Windows has none of the files, and every user could create them in C:\etc. */
+async function readTextOnWindows(path: string): Promise<string | undefined> {
+  // Deno may name public servers instead of the system's, which must not see private names.
+  if (path !== resolverFile || "Deno" in globalThis) return undefined;
+  const servers = new (dns().Resolver)().getServers();
+  return servers.map((server) => `nameserver ${server}\n`).join("");
+}
+
+/** Lets the system look up a few names at a time. The others wait in line. */
+class SystemResolver {
+  #last: Promise<unknown>[] = Array.from({ length: systemLookupsMax }, () => Promise.resolve());
+
+  readonly resolve = (name: string): Promise<readonly string[]> => {
+    const [line = Promise.resolve(), ...others] = this.#last;
+    const found = line.then(() => lookUp(name));
+    this.#last = [...others, found.catch(() => {})];
+    return found;
+  };
+}
+
+async function lookUp(name: string): Promise<readonly string[]> {
+  try {
+    const found = await dns().lookup(name, { all: true, order: "verbatim" });
+    return [...new Set(found.map(({ address }) => address))];
+  } catch (error) {
+    throw new AgentError("connection-refused", { message: `lookup ${name}: no such host`, cause: error });
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * The file of a Unix socket outlives a process that was killed, and then nobody can listen at its
+ * path. Such a file may be removed, but never one whose owner is alive.
+ */
+
+import { link, lstat, rename, unlink } from "node:fs/promises";
+import { connect } from "node:net";
+import { dirname, join } from "node:path";
+import { lazyBuiltin } from "../system/builtin.ts";
+import { errnoOf } from "../system/go-errors.ts";
+import { openSafeName, withSafeTarget } from "../system/safe-path.ts";
+import { outputOf } from "../system/system-program.ts";
+import { isStreamSocketBound } from "./unix-datagrams.ts";
+
+const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
+
+/** The errors for a socket without a listener. macOS has the last for a file of another kind. */
+const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED", "ENOTSOCK"];
+
+/**
+ * Removes the socket at `path` if nobody listens there. Resolves with whether it did. Leaves all
+ * other kinds of files alone.
+ *
+ *   path ──is anybody there?──► no ──rename──► aside ──is anybody there?──► no ──► removed
+ *                                                                       └─► yes ──► back to path
+ *
+ * The second question is for two processes that start at the same time. One may have listened at
+ * `path` already when the other renames what it takes for a leftover.
+ */
+export async function removeStaleSocket(path: string): Promise<boolean> {
+  const name = await openSafeName(path).catch(() => undefined);
+  if (name === undefined) return false; // listening will fail, too, and tell why
+  return removeIfStale(name.path).finally(name.close);
+}
+
+async function removeIfStale(path: string): Promise<boolean> {
+  const found = await lstat(path).catch(() => undefined);
+  if (found === undefined || !found.isSocket() || (await hasListener(path))) return false;
+  // A short name, because the path of a socket has 107 bytes at most.
+  const aside = join(dirname(path), `~${crypto().randomBytes(2).toString("hex")}`);
+  try {
+    await rename(path, aside);
+  } catch {
+    return false; // listening will fail, too, and tell why
+  }
+  const alive = await hasListener(aside);
+  // A link does not replace what a third process may have put there meanwhile.
+  if (alive) await link(aside, path).catch(() => undefined);
+  await unlink(aside);
+  return !alive;
+}
+
+async function hasListener(path: string): Promise<boolean> {
+  return (await probeSocket(path)).kind !== "dead";
+}
+
+export type Liveness = { readonly kind: "alive" | "dead" } | { readonly kind: "unknown"; readonly error: unknown };
+
+/**
+ * Tells whether a process listens at a Unix socket, or at a named pipe of Windows. Never rejects.
+ * `ending` is the end of the path that the listener has used, if it may have used another one.
+ */
+export async function probeSocket(path: string, ending = ` ${path}`): Promise<Liveness> {
+  try {
+    await withSafeTarget(path, connectAndClose);
+    return { kind: "alive" };
+  } catch (error) {
+    const code = errnoOf(error) ?? "";
+    // Bun reports a reset if the listener has closed the connection before this thread saw it open.
+    if (code === "EAGAIN" || code === "ECONNRESET") return { kind: "alive" };
+    if (!absentCodes.includes(code)) return { kind: "unknown", error };
+    return hasFullQueue(path, ending).then(
+      (isFull) => ({ kind: isFull ? "alive" : "dead" }),
+      (cause: unknown) => ({ kind: "unknown", error: cause }),
+    );
+  }
+}
+
+function connectAndClose(path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const socket = connect(path, () => resolve(void socket.destroy())).on("error", reject);
+  });
+}
+
+/**
+ * The connections to a process that is paused fill its queue. Linux then says EAGAIN, but Bun and
+ * macOS report a refused connection, as for a dead socket.
+ */
+async function hasFullQueue(path: string, ending: string): Promise<boolean> {
+  if (process.platform === "linux") return "Bun" in globalThis && isStreamSocketBound(path);
+  if (process.platform !== "darwin") return false;
+  const lines = (await outputOf("/usr/sbin/netstat", ["-n", "-f", "unix"]))?.split("\n") ?? [];
+  return lines.some((line) => line.endsWith(ending));
+}

@@ -1,0 +1,193 @@
+import type { Server, Socket, TcpNetConnectOpts } from "node:net";
+import type { DnsResolver } from "../../../core/dns/names.ts";
+import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import { type Address, formatAddress } from "../../../core/ports/net.ts";
+import type { ByteStream, StreamListener, Streams } from "../../../core/ports/streams.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
+import { AgentError } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { type DialOptions, dial } from "../../shared/dial.ts";
+import { lazyBuiltin } from "../system/builtin.ts";
+import { connectionErrorCode, errnoOf, socketErrorText } from "../system/go-errors.ts";
+import { requireNetPermission } from "../system/permissions.ts";
+import { type ExhaustionRetrier, isOutOfFileDescriptors } from "../system/resource-exhaustion.ts";
+import type { ConnectionAdmission } from "./admission.ts";
+import { type OpenListener, openListener } from "./listener.ts";
+import { SocketStream } from "./socket-stream.ts";
+
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
+
+/** Where to connect: an address, or the path of a Unix socket. */
+export type DialTarget = Address | { readonly path: string };
+
+/**
+ * A quiet connection is tested after this time, as in Go. Otherwise firewalls forget it, and a peer
+ * that has lost its power is never noticed.
+ */
+export const keepAliveDelay: Millis = 15_000;
+
+const evicted = new AgentError("connection-closed", { message: "too little memory is left for this connection" });
+
+/** `Streams` over node:net, on Node, Bun and Deno. */
+export function createStreams({ clock, names, admission, resourceExhaustion, open = openListener }: StreamsOptions): Streams {
+  return {
+    connect: async (to, options) =>
+      new SocketStream(
+        await resourceExhaustion.outlast(
+          (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
+          options.timeout,
+        ),
+      ),
+    resolve: (name) => names().resolve(name),
+    portOf: (service, network) => names().port(service, network),
+    budget: admission.budget,
+    listen: (at, accept) => listen(at, admission, open, accept),
+  };
+}
+
+interface StreamsOptions {
+  readonly clock: Clock;
+  /** Called when there is a name for the first time. */
+  readonly names: () => DnsResolver;
+  readonly admission: ConnectionAdmission;
+  readonly resourceExhaustion: ExhaustionRetrier;
+  /** Default: listeners of node:net. */
+  readonly open?: OpenListener | undefined;
+}
+
+export interface SocketOptions extends DialOptions {
+  readonly from?: string;
+  readonly allowsHalfOpen?: boolean;
+}
+
+/** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
+export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTarget, options: SocketOptions): Promise<Socket> {
+  // After a long turn, the timer would fire before the runtime reports a connection that is there.
+  const clock = pauseAwareClock(time);
+  const { from, cancel, timeout, allowsHalfOpen = false } = options;
+  // Most connections need no name, and no command should load a resolver needlessly.
+  if ("path" in to || net().isIP(to.host) !== 0) return connectTo(clock, to, { from, allowsHalfOpen, cancel, timeout });
+  const dependencies = {
+    clock,
+    resolve: (name: string, cancel: Cancel) => names().resolve(name, cancel),
+    connect: (address: Address, limits: { readonly timeout?: Millis; readonly cancel: Cancel }) =>
+      connectTo(clock, address, { from, allowsHalfOpen, ...limits }),
+    discard: (socket: Socket) => void socket.destroy(),
+  };
+  return dial(dependencies, to, options);
+}
+
+/** Connects to one place. The runtime resolves a name. */
+export function connectTo(
+  clock: Clock,
+  to: DialTarget,
+  options: {
+    readonly timeout?: Millis | undefined;
+    readonly cancel?: Cancel | undefined;
+    readonly from?: string | undefined;
+    readonly allowsHalfOpen: boolean;
+  },
+): Promise<Socket> {
+  const dialing = "path" in to ? `dial unix ${to.path}: ` : `dial tcp ${formatAddress(to)}: `;
+  return new Promise((resolve, reject) => {
+    const cancelled = (): AgentError =>
+      new AgentError("cancelled", { message: `${dialing}operation was canceled`, cause: options.cancel?.reason });
+    if (options.cancel?.aborted === true) return reject(cancelled());
+    if ("port" in to) requireNetPermission(to);
+    const socket =
+      "path" in to
+        ? net().connect({ path: to.path })
+        : net().connect({ ...socketOptions(to, options.from), allowHalfOpen: options.allowsHalfOpen });
+    socket.pause();
+    const settle = (): void => {
+      timer?.cancel();
+      options.cancel?.removeEventListener("abort", onCancel);
+      socket.off("connect", onConnect);
+      socket.off("error", onError);
+    };
+    const fail = (error: AgentError): void => {
+      settle();
+      // An attempt that was given up may still fail later. Nobody waits for that error.
+      socket.on("error", () => {});
+      socket.destroy();
+      reject(error);
+    };
+    const onConnect = (): void => {
+      settle();
+      resolve(socket);
+    };
+    const onError = (error: Error): void =>
+      fail(
+        new AgentError(isOutOfSlots(error, to, options.from) ? "exhausted" : connectionErrorCode(error), {
+          message: `${dialing}connect: ${socketErrorText(error, to)}`,
+          cause: error,
+        }),
+      );
+    const onCancel = (): void => fail(cancelled());
+    const timer =
+      options.timeout === undefined || options.timeout === Infinity
+        ? undefined
+        : clock.after(options.timeout, () => fail(new AgentError("timeout", { message: `${dialing}i/o timeout` })));
+    options.cancel?.addEventListener("abort", onCancel);
+    socket.on("connect", onConnect);
+    socket.on("error", onError);
+  });
+}
+
+/**
+ * True if a connection failed only because this machine has no port or file descriptor left for it.
+ */
+function isOutOfSlots(error: Error, to: DialTarget, from: string | undefined): boolean {
+  const errno = errnoOf(error);
+  // All ports for connections to this address are in use; Deno says EINVAL. With IPv6, it usually
+  // means that this machine has no IPv6, which does not pass. An address that cannot be reached
+  // from `from` is EINVAL, too.
+  if (errno === "EADDRNOTAVAIL" || (errno === "EINVAL" && from === undefined)) return "host" in to && net().isIPv4(to.host);
+  // On Bun, a connection without a file descriptor is refused.
+  return errno === "ECONNREFUSED" && isOutOfFileDescriptors();
+}
+
+function socketOptions(to: Address, from: string | undefined): TcpNetConnectOpts {
+  const options = { host: to.host, port: to.port, noDelay: true, keepAlive: true, keepAliveInitialDelay: keepAliveDelay };
+  return from === undefined || net().isIP(from) !== net().isIP(to.host) ? options : { ...options, localAddress: from };
+}
+
+async function listen(
+  at: Address,
+  admission: ConnectionAdmission,
+  open: OpenListener,
+  accept: (stream: ByteStream) => void,
+): Promise<StreamListener> {
+  admission.budget();
+  const accepted = new Set<SocketStream>();
+  const listener = await open(at, createServer, (socket) => {
+    const client = socket.remoteAddress ?? "";
+    const account = admission.openAccount({ port: String(socket.localPort), host: client, evict: () => stream.abort(evicted) });
+    if (account === undefined || !(admission.take(client) || admission.takeByEviction(client, account))) {
+      account?.close();
+      socket.destroy();
+      return;
+    }
+    socket.setKeepAlive(true, keepAliveDelay);
+    const stream = new SocketStream(socket, { account });
+    accepted.add(stream);
+    socket.once("close", () => {
+      accepted.delete(stream);
+      account.close();
+      admission.leave(client);
+    });
+    accept(stream);
+  });
+  return {
+    local: "port" in listener.local ? listener.local : at,
+    close() {
+      const closed = listener.close();
+      for (const stream of accepted) stream.abort(new AgentError("closed", { message: "use of closed network connection" }));
+      return closed;
+    },
+  };
+}
+
+function createServer(accept: (socket: Socket) => void): Server {
+  return net().createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true }, accept);
+}

@@ -1,0 +1,39 @@
+import type { DemandListener } from "../../../core/limits/connection-budget.ts";
+import { memoryShareBytes } from "../../../core/limits/memory-shares.ts";
+import type { Memory } from "../../../core/ports/memory.ts";
+
+/** The memory in use is measured whenever the connections have asked for so much. */
+const demandBetweenMeasurements = 4 * 1024 * 1024;
+/** While the connections have room, nothing is collected below this share of the limit. */
+const usedShareMax = 0.4;
+/** Under a high limit, peers beyond their share may leave this much, or half of the live data. */
+const floodGarbageBytes = 64 * 1024 * 1024;
+/** Charges are estimates from above, so they stand for less garbage. */
+const demandPerGarbage = 2;
+
+/**
+ * Collects the garbage that peers leave. An engine lets it grow to a multiple of the live data, and
+ * Bun and Deno do not know the container's limit. So a flood that stays within the budget of
+ * connections could still get the process killed.
+ */
+export function garbageLimiter(memory: Memory): DemandListener {
+  const limits = memory.limits();
+  const garbageMax = memoryShareBytes("garbage", limits);
+  let [demand, uncollected, live, wasFull] = [0, 0, 0, false];
+  return (length, isFull) => {
+    demand += length;
+    wasFull ||= isFull;
+    if (demand < demandBetweenMeasurements) return;
+    const floodMax = Math.min(garbageMax, Math.max(floodGarbageBytes, live / 2));
+    const usedMax = wasFull ? live + floodMax : Math.max(limits.total * usedShareMax, live + garbageMax);
+    uncollected += demand;
+    // The engine's figure lags, and lacks what the runtime keeps for streams that have ended.
+    const isOverdue = wasFull && uncollected > demandPerGarbage * floodMax;
+    [demand, wasFull] = [0, false];
+    const used = memory.used().total;
+    live = Math.min(live, used);
+    if (used <= usedMax && !isOverdue) return;
+    memory.collect();
+    [live, uncollected] = [memory.used().total, 0];
+  };
+}

@@ -1,0 +1,85 @@
+import { backoffDelay } from "../../../core/limits/backoff.ts";
+import { RefusalLog } from "../../../core/limits/refusal-log.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Logger } from "../../../core/ports/telemetry.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { resourcesExhausted } from "../../../core/warnings/resources.ts";
+import { noWarnings, type WarningSink } from "../../../core/warnings/warnings.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { errnoOf, goErrorText, isResourceExhaustion } from "./go-errors.ts";
+import { isGranted } from "./permissions.ts";
+
+const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+
+const firstPause: Millis = 10;
+const longestPause: Millis = 500;
+/** Most time that something waits for resource exhaustion to pass. */
+const retryTimeout: Millis = 60_000;
+
+/** Most time that a call waits for another program to close a file. */
+const sharingTimeout: Millis = 5000;
+/** Windows' errors for opening such a file, and for changing its name. */
+const sharingCodes = { open: ["EBUSY"], change: ["EBUSY", "EPERM", "EACCES"] };
+
+/** Whether this process can open no further file at the moment. */
+export function isOutOfFileDescriptors(): boolean {
+  try {
+    if (isGranted({ name: "read", path: "/dev/null" })) fs().closeSync(fs().openSync("/dev/null", "r"));
+    return false;
+  } catch (error) {
+    return isResourceExhaustion(error);
+  }
+}
+
+/** Waits for resource exhaustion to pass. */
+export class ExhaustionRetrier {
+  readonly #clock: Clock;
+  readonly #refusals: RefusalLog;
+  readonly #warnings: WarningSink;
+
+  constructor(clock: Clock, logger: Pick<Logger, "log">, warnings: WarningSink = noWarnings) {
+    this.#clock = clock;
+    this.#refusals = new RefusalLog(clock, logger, warnings);
+    this.#warnings = warnings;
+  }
+
+  /**
+   * Does `act`, and repeats it while it fails for lack of resources, for up to `timeout` or a
+   * minute. `act` receives what is left of `timeout`. Rejects with its last error.
+   */
+  async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
+    const began = this.#clock.monotonic();
+    const deadline = began + Math.min(timeout, retryTimeout);
+    for (let retries = 0; ; retries++) {
+      const pause = backoffDelay({ min: firstPause, max: longestPause }, retries);
+      try {
+        return await act(Math.max(began + timeout - this.#clock.monotonic(), 0));
+      } catch (error) {
+        if (!isResourceExhaustion(error) || this.#clock.monotonic() + pause >= deadline) throw error;
+        this.log("The system is out of resources; waiting until some are free", { error: goErrorText(error) });
+        this.#warnings.raise(resourcesExhausted, goErrorText(error));
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
+    }
+  }
+
+  /** Like `outlast`. On Windows it also waits while the file is open in another program. */
+  async outlastForFile<Result>(use: keyof typeof sharingCodes, act: () => Promise<Result>): Promise<Result> {
+    const deadline = this.#clock.monotonic() + sharingTimeout;
+    for (let retries = 0; ; retries++) {
+      const pause = backoffDelay({ min: firstPause, max: longestPause }, retries);
+      try {
+        return await this.outlast(act);
+      } catch (error) {
+        if (process.platform !== "win32" || !sharingCodes[use].includes(errnoOf(error) ?? "")) throw error;
+        if (this.#clock.monotonic() + pause >= deadline) throw error;
+      }
+      await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
+    }
+  }
+
+  /** Like {@link RefusalLog.log}. */
+  log(message: string, fields: Readonly<Record<string, unknown>>, limit?: string): void {
+    this.#refusals.log(message, fields, limit);
+  }
+}

@@ -1,0 +1,36 @@
+/** Asks a program of the operating system for a fact that no runtime reports. */
+import type { Millis } from "../../../core/types/ids.ts";
+import { lazyBuiltin } from "./builtin.ts";
+import { grantedEnvironment, isGranted } from "./permissions.ts";
+
+const processes = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
+
+const programTimeout: Millis = 5000;
+/** A Kubernetes node with IPVS has an address for each Service, so `ip address` prints much. */
+const outputBytesMax = 16 * 1024 * 1024;
+
+/** Undefined if the program fails, prints nothing or may not be run. Never rejects. */
+export async function outputOf(program: string, args: readonly string[]): Promise<string | undefined> {
+  if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
+  return new Promise<string | undefined>((resolve) => {
+    processes().execFile(program, args, { timeout: programTimeout, windowsHide: true }, (error, output) =>
+      resolve(error === null ? output.trim() || undefined : undefined),
+    );
+  }).catch(() => undefined); // Node's permission model refuses by throwing
+}
+
+/** Like `outputOf`, but waits on this thread. */
+export function outputOfSync(program: string, args: readonly string[]): string | undefined {
+  if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
+  try {
+    const options = { timeout: programTimeout, maxBuffer: outputBytesMax, windowsHide: true, stdio: "pipe" } as const;
+    return processes().execFileSync(program, args, options).toString();
+  } catch {
+    return undefined;
+  }
+}
+
+/** The full path, because Windows would look for a bare name in the current folder first. */
+export function windowsProgram(name: string): string {
+  return `${grantedEnvironment()["SystemRoot"] ?? "C:\\Windows"}\\System32\\${name}.exe`;
+}
