@@ -5,7 +5,7 @@
 import type { AgentConfig } from "../../core/config/config.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { LogLevel } from "../../core/ports/telemetry.ts";
-import type { RootLogger } from "../shared/logger.ts";
+import type { RootLogger } from "../shared/telemetry/logger.ts";
 import { banner, bannerFields } from "./banner.ts";
 
 export class AgentOutput {

@@ -12,11 +12,11 @@ import { tryFlock } from "../node-api/storage/file-lock.ts";
 import { nodeFileSystem, openRegularFile, withFileHandle } from "../node-api/storage/file-system.ts";
 import { lazyBuiltin } from "../node-api/system/builtin.ts";
 import { isGranted, readOptionalText } from "../node-api/system/permissions.ts";
-import { decodeHead, FrameVerifier, frameHeaderBytes, headBytesMax, snapshotMagic } from "../shared/snapshot-file.ts";
-import { saltBytes } from "../shared/wal.ts";
-import { WalLog } from "../shared/wal-log.ts";
-import { durableMarkFileName } from "../shared/wal-mark.ts";
-import { defaultSectorBytes } from "../shared/wal-tear.ts";
+import { decodeHead, FrameVerifier, frameHeaderBytes, headBytesMax, snapshotMagic } from "../shared/storage/snapshot-file.ts";
+import { saltBytes } from "../shared/storage/wal.ts";
+import { WalLog } from "../shared/storage/wal-log.ts";
+import { durableMarkFileName } from "../shared/storage/wal-mark.ts";
+import { defaultSectorBytes } from "../shared/storage/wal-tear.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 

@@ -52,9 +52,9 @@ import {
   string,
 } from "../../core/types/rules.ts";
 import type { Client } from "../client/create.ts";
-import { type InProcessHttpServer, withInProcessFetch } from "../shared/capture-http.ts";
-import { createLogger, type RootLogger } from "../shared/logger.ts";
-import { embeddedAgentRequest } from "../shared/request-for.ts";
+import { type InProcessHttpServer, withInProcessFetch } from "../shared/http/capture-http.ts";
+import { embeddedAgentRequest } from "../shared/http/request-for.ts";
+import { createLogger, type RootLogger } from "../shared/telemetry/logger.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
 import { EmbeddedClients } from "./embedded-clients.ts";

@@ -10,7 +10,7 @@ import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import { checkTypes } from "../../core/plugin/check-types.ts";
 import { type Host, type Logger, type Runtime, uuid } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { memoryStorage } from "../shared/memory.ts";
+import { memoryStorage } from "../shared/storage/memory.ts";
 import { AgentContainer } from "./container.ts";
 import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 import { loadForAgent } from "./loading/loading.ts";

@@ -1,7 +1,7 @@
 import type { Bytes } from "../../core/types/bytes.ts";
 import type { OutputDescriptor } from "../node-api/host/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
-import { aesGcm } from "../shared/aes-gcm.ts";
+import { aesGcm } from "../shared/crypto/aes-gcm.ts";
 import { selfHealingListeners } from "./self-healing-listener.ts";
 import { soon } from "./soon.ts";
 

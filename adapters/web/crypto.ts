@@ -3,7 +3,7 @@ import { md5 } from "@noble/hashes/legacy.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
-import { aesGcm } from "../shared/aes-gcm.ts";
+import { aesGcm } from "../shared/crypto/aes-gcm.ts";
 
 /** `getRandomValues` refuses to fill more. */
 const drawBytesMax = 65_536;

@@ -7,7 +7,7 @@ import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from ".
 import { abortWith } from "../../core/time/cancel-source.ts";
 import { type Bytes, concat } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { redirectRequestOf } from "../shared/http-redirect.ts";
+import { redirectRequestOf } from "../shared/http/http-redirect.ts";
 
 export function fetchClient(clock: Clock): HttpClient {
   return {

@@ -1,6 +1,6 @@
 import type { FileStore } from "../../core/ports/storage.ts";
 import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
-import { checkedFileName } from "../shared/file-name.ts";
+import { checkedFileName } from "../shared/storage/file-name.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 
 /**

@@ -12,9 +12,9 @@
 import type { Host, LogLevel, LogMonitor, Runtime } from "../../core/ports/mod.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { compression } from "../shared/compression.ts";
-import { memoryStorage } from "../shared/memory.ts";
-import { createRandom, seedFromBytes } from "../shared/random.ts";
-import { createTelemetry, type LogSink, type RootLogger } from "../shared/telemetry.ts";
+import { createRandom, seedFromBytes } from "../shared/crypto/random.ts";
+import { memoryStorage } from "../shared/storage/memory.ts";
+import { createTelemetry, type LogSink, type RootLogger } from "../shared/telemetry/telemetry.ts";
 import { createClock } from "./clock.ts";
 import { webCrypto } from "./crypto.ts";
 import { webHost } from "./host.ts";

@@ -1,4 +1,4 @@
-import { embeddedAgentRequest } from "../shared/request-for.ts";
+import { embeddedAgentRequest } from "../shared/http/request-for.ts";
 
 interface Fetching {
   fetch(input: string | Request, init?: RequestInit): Promise<Response>;

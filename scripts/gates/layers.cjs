@@ -71,6 +71,7 @@ const layers = {
     ["plugins/cli", ...optional.map((name) => `plugins/${name}`)],
   ],
   adapters: [
+    ["adapters/shared/crypto", "adapters/shared/http", "adapters/shared/storage", "adapters/shared/telemetry"],
     ["adapters/shared", "adapters/memory-network"],
     ["adapters/client"],
     ["adapters/plugin/support"],

@@ -4,8 +4,8 @@ import { createClient as createFetchClient } from "../../adapters/client/mesh/fe
 import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { createTls } from "../../adapters/node-api/tls/tls.ts";
-import { certificates } from "../../adapters/shared/certificates.ts";
-import { readResponseHead } from "../../adapters/shared/http-message.ts";
+import { certificates } from "../../adapters/shared/crypto/certificates.ts";
+import { readResponseHead } from "../../adapters/shared/http/http-message.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { text, utf8 } from "../../core/types/bytes.ts";
 import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";

@@ -11,7 +11,7 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
-import { certificates } from "../../adapters/shared/certificates.ts";
+import { certificates } from "../../adapters/shared/crypto/certificates.ts";
 import * as networkWarnings from "../../core/warnings/network.ts";
 import { type AgentCertificateFields, issueAgentCertificate } from "../../plugins/cli/certificate-files.ts";
 import { testAuthority } from "../support/certificates.ts";

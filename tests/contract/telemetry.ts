@@ -1,4 +1,4 @@
-import { createTelemetry } from "../../adapters/shared/telemetry.ts";
+import { createTelemetry } from "../../adapters/shared/telemetry/telemetry.ts";
 import type { TimeZone } from "../../core/types/time-zone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 

@@ -6,8 +6,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { certificates } from "../../adapters/shared/certificates.ts";
 import { compression } from "../../adapters/shared/compression.ts";
+import { certificates } from "../../adapters/shared/crypto/certificates.ts";
 import { readArchive } from "../../core/archive/format.ts";
 import { scanState } from "../../core/archive/read-state.ts";
 import { tarHeader, tarPadding } from "../../core/archive/tar.ts";

@@ -3,7 +3,7 @@
  * ends, and a factor for work that is linear in the input.
  */
 import { FrameFloodDetector } from "../../adapters/node-api/http/http2-meter.ts";
-import { readResponseBody, readResponseHead } from "../../adapters/shared/http-message.ts";
+import { readResponseBody, readResponseHead } from "../../adapters/shared/http/http-message.ts";
 import { Http2Connection } from "../../core/agent/checks/http2.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { decodeHeaders } from "../../core/codec/hpack.ts";

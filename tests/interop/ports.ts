@@ -6,7 +6,7 @@ import { createDatagrams } from "../../adapters/node-api/net/datagrams.ts";
 import { createStreams } from "../../adapters/node-api/net/streams.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
-import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../core/serf/pool.ts";

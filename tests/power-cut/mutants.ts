@@ -17,7 +17,7 @@ export const missingSyncs: readonly Mutation[] = [
   },
   {
     name: "the sync of a snapshot file",
-    file: "adapters/shared/snapshot-files.ts",
+    file: "adapters/shared/storage/snapshot-files.ts",
     edits: [["await file.sync();", ""]],
   },
   {

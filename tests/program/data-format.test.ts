@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { dataFormatFile } from "../../adapters/shared/data-format.ts";
+import { dataFormatFile } from "../../adapters/shared/storage/data-format.ts";
 import { dataFormat } from "../../core/version.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";

@@ -12,8 +12,8 @@ import { type FileSystem, nodeFileSystem } from "../../adapters/node-api/storage
 import { NodeFileStore } from "../../adapters/node-api/storage/files.ts";
 import { openStorage } from "../../adapters/node-api/storage/storage.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
-import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
-import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
+import { WalRaftStore } from "../../adapters/shared/storage/raft-store.ts";
+import { SnapshotFiles } from "../../adapters/shared/storage/snapshot-files.ts";
 import { collect, entry, stream } from "../../adapters/storage/test-data.ts";
 import type { FileStore, HardState, RaftWrite, SnapshotStore } from "../../core/ports/storage.ts";
 import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";

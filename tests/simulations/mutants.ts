@@ -289,59 +289,59 @@ export const mutations: readonly Mutation[] = [
 
 /** Errors in how the log and the snapshots are kept on a disk. */
 export const diskMutations: readonly Mutation[] = [
-  one("skip the fsync", "adapters/shared/wal-log.ts", 'bytes: record }, { kind: "sync", name });', "bytes: record });"),
+  one("skip the fsync", "adapters/shared/storage/wal-log.ts", 'bytes: record }, { kind: "sync", name });', "bytes: record });"),
   one(
     "trust what a killed process had written",
-    "adapters/shared/wal-log.ts",
+    "adapters/shared/storage/wal-log.ts",
     'steps.push({ kind: "sync", name }, { kind: "syncNames" });',
     "",
     { profile: "brittle" },
   ),
-  one("rename a segment before it is synced", "adapters/shared/wal-log.ts", '{ kind: "sync", name: unfinished },', ""),
+  one("rename a segment before it is synced", "adapters/shared/storage/wal-log.ts", '{ kind: "sync", name: unfinished },', ""),
   one(
     "a new segment without term and vote",
-    "adapters/shared/wal-log.ts",
+    "adapters/shared/storage/wal-log.ts",
     "payload = encodeBatch({ ...batch, hardState: this.#hardState });",
     "payload = encodeBatch(batch);",
   ),
   one(
     "a segment begun before a crash, without term and vote",
-    "adapters/shared/wal-log.ts",
+    "adapters/shared/storage/wal-log.ts",
     "if (this.#isFirst()) payload",
     "if (steps.length > 0) payload",
     { profile: "brittle", rare: 400 },
   ),
   one(
     "delete a segment that is still needed",
-    "adapters/shared/wal-log.ts",
+    "adapters/shared/storage/wal-log.ts",
     "this.#segments.length > 1 && (this.#segments[0] as Segment).lastIndex <= index)",
     "this.#segments.length > 1)",
   ),
   one(
     "take damage for a torn end",
-    "adapters/shared/wal.ts",
+    "adapters/shared/storage/wal.ts",
     'return "a record fails its checksum and is not the last one";',
     "break;",
     { profile: "brittle" },
   ),
   one(
     "believe a record without its checksum",
-    "adapters/shared/wal.ts",
+    "adapters/shared/storage/wal.ts",
     "if (crc32(written) !== payloadCheck) return undefined;",
     "",
   ),
   one(
     "believe a snapshot without its checksum",
-    "adapters/shared/snapshot-file.ts",
+    "adapters/shared/storage/snapshot-file.ts",
     "return new DataView(header.buffer, header.byteOffset, header.byteLength).getUint32(4) === this.#chain;",
     "return true;",
     { profile: "brittle" },
   ),
 ];
 
-const wal = "adapters/shared/wal.ts";
-const walLog = "adapters/shared/wal-log.ts";
-const walTear = "adapters/shared/wal-tear.ts";
+const wal = "adapters/shared/storage/wal.ts";
+const walLog = "adapters/shared/storage/wal-log.ts";
+const walTear = "adapters/shared/storage/wal-tear.ts";
 
 /**
  * Errors that show in the log alone (log-swarm.ts). There, the end of the log is damaged far more
@@ -450,7 +450,7 @@ export const driverMutations: readonly Mutation[] = [
   one("dropped entries need no snapshot", "core/raft/snapshots.ts", "  raft.lacksSnapshot = true;\n", "", { profile: "brittle" }),
   {
     name: "the store forgets to sync",
-    file: "adapters/shared/raft-store.ts",
+    file: "adapters/shared/storage/raft-store.ts",
     edits: [
       ["await this.#open().sync();", ""],
       ["await this.#open().writeSynced(step.at, step.bytes);", "await this.#open().write(step.at, step.bytes);"],

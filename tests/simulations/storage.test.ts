@@ -2,7 +2,7 @@
  * The simulated disk keeps the promises of every storage, and really tears, loses and damages data.
  */
 
-import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
 import { entry } from "../../adapters/storage/test-data.ts";
 import { testStorage } from "../../adapters/storage/testing.ts";
 import type { Storage } from "../../core/ports/storage.ts";

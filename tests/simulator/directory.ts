@@ -2,7 +2,7 @@
  * A simulated directory as the port below log and snapshots: what it makes durable takes its time.
  */
 
-import type { Directory, OpenFile } from "../../adapters/shared/directory.ts";
+import type { Directory, OpenFile } from "../../adapters/shared/storage/directory.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { SimFile, SimFiles } from "./files.ts";

@@ -1,7 +1,7 @@
 import type { Machine } from "../../adapters/memory-network/machine.ts";
-import { WalRaftStore } from "../../adapters/shared/raft-store.ts";
-import { snapshotNamesNewestFirst } from "../../adapters/shared/snapshot-file.ts";
-import { SnapshotFiles } from "../../adapters/shared/snapshot-files.ts";
+import { WalRaftStore } from "../../adapters/shared/storage/raft-store.ts";
+import { snapshotNamesNewestFirst } from "../../adapters/shared/storage/snapshot-file.ts";
+import { SnapshotFiles } from "../../adapters/shared/storage/snapshot-files.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { DiskSpace, Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";

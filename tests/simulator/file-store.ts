@@ -1,5 +1,5 @@
-import { type Directory, tempFileSuffix } from "../../adapters/shared/directory.ts";
-import { checkedFileName } from "../../adapters/shared/file-name.ts";
+import { type Directory, tempFileSuffix } from "../../adapters/shared/storage/directory.ts";
+import { checkedFileName } from "../../adapters/shared/storage/file-name.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 

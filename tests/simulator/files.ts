@@ -14,7 +14,7 @@
  * else, or turn a bit.
  */
 
-import type { WalFileOperation } from "../../adapters/shared/wal-log.ts";
+import type { WalFileOperation } from "../../adapters/shared/storage/wal-log.ts";
 import { type Random, randomBelow } from "../../core/ports/random.ts";
 import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
 import { AgentError, assert, unreachable } from "../../core/types/errors.ts";

@@ -1,8 +1,8 @@
 import type { Machine } from "../../adapters/memory-network/machine.ts";
 import type { Network } from "../../adapters/memory-network/network.ts";
-import { createPollingFileWatch } from "../../adapters/shared/file-watch.ts";
-import { createHttpClient } from "../../adapters/shared/http-client.ts";
-import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry.ts";
+import { createHttpClient } from "../../adapters/shared/http/http-client.ts";
+import { createPollingFileWatch } from "../../adapters/shared/storage/file-watch.ts";
+import { createTelemetry, type LogSink, type MetricsReader, type RootLogger } from "../../adapters/shared/telemetry/telemetry.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Datagrams } from "../../core/ports/datagrams.ts";

@@ -11,7 +11,7 @@
  */
 
 import { Network } from "../../adapters/memory-network/network.ts";
-import { createRandom, seedOf } from "../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { SimContext } from "./event-queue.ts";

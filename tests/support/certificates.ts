@@ -1,6 +1,6 @@
 /** Certificates for tests, as `consul tls` makes them. */
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
-import { certificates } from "../../adapters/shared/certificates.ts";
+import { certificates } from "../../adapters/shared/crypto/certificates.ts";
 import { validityForDays } from "../../core/connect/connect.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import { type AgentCertificateFields, createAgentAuthority, issueAgentCertificate } from "../../plugins/cli/certificate-files.ts";

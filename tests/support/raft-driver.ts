@@ -1,5 +1,5 @@
 /** A RaftDriver with a virtual clock and with stores in memory. */
-import { MemoryRaftStore, MemorySnapshotStore } from "../../adapters/shared/memory.ts";
+import { MemoryRaftStore, MemorySnapshotStore } from "../../adapters/shared/storage/memory.ts";
 import type { Random } from "../../core/ports/random.ts";
 import type { LogEntry, RaftStore } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";

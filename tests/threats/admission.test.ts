@@ -1,6 +1,6 @@
 /** The rows of docs/internals/threat-model.md about who the server port lets in, and as what. */
 
-import { certificates } from "../../adapters/shared/certificates.ts";
+import { certificates } from "../../adapters/shared/crypto/certificates.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair } from "../../core/acl/join-code-exchange.ts";
 import { Fields } from "../../core/codec/fields.ts";

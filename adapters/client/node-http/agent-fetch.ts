@@ -5,7 +5,7 @@ import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { toBase64, utf8 } from "../../../core/types/bytes.ts";
 import { goErrorText } from "../../node-api/system/go-errors.ts";
-import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http-route.ts";
+import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http/http-route.ts";
 import { ConsulError } from "../errors.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { singleton } from "../singleton.ts";

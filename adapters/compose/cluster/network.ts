@@ -5,7 +5,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Machine } from "../../memory-network/machine.ts";
 import { Network } from "../../memory-network/network.ts";
-import { createRandom, seedOf } from "../../shared/random.ts";
+import { createRandom, seedOf } from "../../shared/crypto/random.ts";
 import { type Override, override, tokens } from "../tokens.ts";
 
 /** These ports of a member's address exist only in memory. */

@@ -8,7 +8,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type BatchedSocket, SocketIoBatcher } from "../../shared/batches.ts";
-import { type LookupOptions, resolveHostAddresses } from "../../shared/dial.ts";
+import { type LookupOptions, resolveHostAddresses } from "../../shared/http/dial.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { bindErrorCode, goErrorText, isResourceExhaustion, socketErrorText } from "../system/go-errors.ts";
 import { requireNetPermission } from "../system/permissions.ts";

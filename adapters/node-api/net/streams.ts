@@ -6,7 +6,7 @@ import type { ByteStream, StreamListener, Streams } from "../../../core/ports/st
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { type DialOptions, dial } from "../../shared/dial.ts";
+import { type DialOptions, dial } from "../../shared/http/dial.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { connectionErrorCode, errnoOf, socketErrorText } from "../system/go-errors.ts";
 import { requireNetPermission } from "../system/permissions.ts";

@@ -25,7 +25,7 @@ import { directoryInUseCause } from "../../../core/ports/storage.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { isDiskFailure } from "../../shared/directory.ts";
+import { isDiskFailure } from "../../shared/storage/directory.ts";
 import { bootId } from "../system/boot-id.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
 import { ifReadable, isGranted } from "../system/permissions.ts";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { type AgentError, assert } from "../../../core/types/errors.ts";
-import type { Directory, OpenFile } from "../../shared/directory.ts";
+import type { Directory, OpenFile } from "../../shared/storage/directory.ts";
 import {
   type FileHandle,
   type FileSystem,

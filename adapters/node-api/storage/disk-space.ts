@@ -9,7 +9,7 @@
 import { promises as fs } from "node:fs";
 import { join } from "node:path";
 import type { DiskSpace } from "../../../core/ports/storage.ts";
-import { snapshotNamesNewestFirst } from "../../shared/snapshot-file.ts";
+import { snapshotNamesNewestFirst } from "../../shared/storage/snapshot-file.ts";
 import { errnoOf } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";
 

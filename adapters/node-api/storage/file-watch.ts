@@ -1,6 +1,6 @@
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { FileWatch } from "../../../core/ports/file-watch.ts";
-import { createPollingFileWatch } from "../../shared/file-watch.ts";
+import { createPollingFileWatch } from "../../shared/storage/file-watch.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { errnoOf } from "../system/go-errors.ts";
 import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";

@@ -11,8 +11,8 @@ import { dirname, join } from "node:path";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import type { Bytes } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { tempFileSuffix } from "../../shared/directory.ts";
-import { checkedFileName } from "../../shared/file-name.ts";
+import { tempFileSuffix } from "../../shared/storage/directory.ts";
+import { checkedFileName } from "../../shared/storage/file-name.ts";
 import { errnoOf } from "../system/go-errors.ts";
 import {
   type FileHandle,

@@ -4,9 +4,9 @@
  *   DATA/proconsul.*.alive          the lock, a socket of the process that uses the directory: directory-lock.ts
  *   DATA/proconsul.flock            a second lock, where the file system may be shared or have no sockets
  *   DATA/proconsul.lock             the ID of that process
- *   DATA/proconsul.version          the format of all the rest: adapters/shared/data-format.ts
- *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/raft-store.ts
- *   DATA/raft/snapshots/*.snap      the newest two snapshots: adapters/shared/snapshot-files.ts
+ *   DATA/proconsul.version          the format of all the rest: adapters/shared/storage/data-format.ts
+ *   DATA/raft/wal/*.wal             the log, the term and the vote: adapters/shared/storage/raft-store.ts
+ *   DATA/raft/snapshots/*.snap      the newest two snapshots: adapters/shared/storage/snapshot-files.ts
  *   DATA/raft/peers.json …          an operator's list of the group's members, and other small files: files.ts
  */
 import { join, resolve } from "node:path";
@@ -16,12 +16,12 @@ import { directoryInUseCause, type Storage } from "../../../core/ports/storage.t
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { WarningSink } from "../../../core/warnings/warnings.ts";
-import { checkAndStampDataFormat, dataFormatFile } from "../../shared/data-format.ts";
-import { isDiskFailure } from "../../shared/directory.ts";
-import { memoryStorage } from "../../shared/memory.ts";
-import { WalRaftStore } from "../../shared/raft-store.ts";
-import { SnapshotFiles } from "../../shared/snapshot-files.ts";
-import { segmentPattern } from "../../shared/wal-log.ts";
+import { checkAndStampDataFormat, dataFormatFile } from "../../shared/storage/data-format.ts";
+import { isDiskFailure } from "../../shared/storage/directory.ts";
+import { memoryStorage } from "../../shared/storage/memory.ts";
+import { WalRaftStore } from "../../shared/storage/raft-store.ts";
+import { SnapshotFiles } from "../../shared/storage/snapshot-files.ts";
+import { segmentPattern } from "../../shared/storage/wal-log.ts";
 import { errnoOf } from "../system/go-errors.ts";
 import { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 import { NodeDirectory } from "./directory.ts";

@@ -25,7 +25,7 @@ export const certificateInspection: Pick<Tls, "startOf" | "expiryOf" | "isPair" 
   },
   async validateKeyUsage(chainPem, authorities, sides) {
     if (sides.length === 0) return undefined;
-    const { validateKeyUsage } = await import("../../shared/x509-usage.ts");
+    const { validateKeyUsage } = await import("../../shared/crypto/x509-usage.ts");
     const known = [...splitCertificates(chainPem).map(parse), ...parsedOnce(authorities)];
     let link = known[0];
     for (let depth = 0; link !== undefined && depth < chainLengthMax; depth++) {

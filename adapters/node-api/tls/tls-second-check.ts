@@ -38,7 +38,7 @@ export async function reverifyPeer(socket: TLSSocket, authorities: readonly stri
   const fresh = path.filter((link) => proven.get(hashOf(link)) === undefined);
   if (fresh.length === 0) return;
   if (isResumed) throw new Error("the resumed session has no verified certificate");
-  const { canonicalDerOf, urisOf } = await import("../../shared/x509-form.ts");
+  const { canonicalDerOf, urisOf } = await import("../../shared/crypto/x509-form.ts");
   if (!fresh.every(({ raw }) => raw.length <= certificateBytesMax && raw.equals(canonicalDerOf(raw))))
     throw new Error("x509: Deno can verify only well-formed certificates of version 3");
   if (!deepEqual(peerCertificateOf(socket).uris(), urisOf((path[0] as X509Certificate).raw)))

@@ -1,4 +1,4 @@
-import { dial } from "../../../adapters/shared/dial.ts";
+import { dial } from "../../../adapters/shared/http/dial.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,4 +1,4 @@
-import { readResponseBody, readResponseHead } from "../../../adapters/shared/http-message.ts";
+import { readResponseBody, readResponseHead } from "../../../adapters/shared/http/http-message.ts";
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
 import { countCopiedBytes, sourceInPieces } from "../../support/copies.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,4 +1,4 @@
-import { createHttpClient } from "../../../adapters/shared/http-client.ts";
+import { createHttpClient } from "../../../adapters/shared/http/http-client.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";

@@ -1,4 +1,4 @@
-import { LogFile, type LogFileOptions, waitingCharactersMax } from "../../../adapters/shared/log-file.ts";
+import { LogFile, type LogFileOptions, waitingCharactersMax } from "../../../adapters/shared/telemetry/log-file.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,5 +1,5 @@
 /** Long texts are cut where people read them, but not where programs do. */
-import { plainLine } from "../../../adapters/shared/log-lines.ts";
+import { plainLine } from "../../../adapters/shared/telemetry/log-lines.ts";
 import { hclQuote } from "../../../core/acl/translate.ts";
 import { formatAutoJoinEntry, parseAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";

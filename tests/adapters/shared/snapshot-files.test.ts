@@ -1,7 +1,7 @@
 /** Which snapshot is the latest, whatever the clock said, and whatever else is in the directory. */
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
-import { SnapshotFiles } from "../../../adapters/shared/snapshot-files.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
+import { FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/storage/snapshot-file.ts";
+import { SnapshotFiles } from "../../../adapters/shared/storage/snapshot-files.ts";
 import { collect, stream } from "../../../adapters/storage/test-data.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";

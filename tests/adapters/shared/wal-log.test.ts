@@ -2,9 +2,9 @@
  * When a log has been opened, a power failure must not be able to take anything that was found in
  * it.
  */
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
-import { type RecoveredWal, type WalFileOperation, WalLog } from "../../../adapters/shared/wal-log.ts";
-import { durableMarkFileName, encodeDurableMark } from "../../../adapters/shared/wal-mark.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
+import { type RecoveredWal, type WalFileOperation, WalLog } from "../../../adapters/shared/storage/wal-log.ts";
+import { durableMarkFileName, encodeDurableMark } from "../../../adapters/shared/storage/wal-mark.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
 import { SimFiles, sectorBytes } from "../../simulator/files.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -3,8 +3,8 @@
  * which a write can be cut short, and every bit that can flip.
  */
 
-import { encodeRecord, encodeSegmentHeader, firstRecordOffset, scanSegment } from "../../../adapters/shared/wal.ts";
-import { encodeBatch } from "../../../adapters/shared/wal-batch.ts";
+import { encodeRecord, encodeSegmentHeader, firstRecordOffset, scanSegment } from "../../../adapters/shared/storage/wal.ts";
+import { encodeBatch } from "../../../adapters/shared/storage/wal-batch.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";

@@ -1,12 +1,12 @@
-import { decodeHead, encodeHead } from "../../../adapters/shared/snapshot-file.ts";
+import { decodeHead, encodeHead } from "../../../adapters/shared/storage/snapshot-file.ts";
 import {
   decodeSegmentHeader,
   encodeRecord,
   encodeSegmentHeader,
   firstRecordOffset,
   scanSegment,
-} from "../../../adapters/shared/wal.ts";
-import { encodeBatch, type WalBatch } from "../../../adapters/shared/wal-batch.ts";
+} from "../../../adapters/shared/storage/wal.ts";
+import { encodeBatch, type WalBatch } from "../../../adapters/shared/storage/wal-batch.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
 import { concat } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";

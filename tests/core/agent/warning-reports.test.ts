@@ -1,7 +1,7 @@
 /** The reports in which agents tell the servers their warnings. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import {
   decodeReport,
   encodeReport,

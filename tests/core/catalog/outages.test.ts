@@ -1,7 +1,7 @@
 /** Services that failed and were removed, and the gauges of the health of services. */
 
-import { defaultMetricsSettings } from "../../../adapters/shared/metric-names.ts";
-import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import { defaultMetricsSettings } from "../../../adapters/shared/telemetry/metric-names.ts";
+import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
 import { createServiceGaugeEmitter } from "../../../core/agent/server/service-gauges.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { chooseFairly } from "../../../core/catalog/health/fair-share.ts";

@@ -1,4 +1,4 @@
-import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
+import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
 import type { RaftWrite } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { defaultLimits, entryCommand, entryConfiguration, entryNoop } from "../../../core/raft/messages.ts";

@@ -1,5 +1,5 @@
 /** Three drivers over a network of encoded messages, in virtual time, as the agent runs them. */
-import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
+import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
 import { type Clock, runInMicrotask, type Timer } from "../../../core/ports/clock.ts";
 import { loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
 import { type Configuration, entryCommand, type RaftLimits, raftTiming } from "../../../core/raft/messages.ts";

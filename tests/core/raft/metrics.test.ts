@@ -1,4 +1,4 @@
-import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { RaftMetrics } from "../../../core/raft/metrics.ts";
 import { assert, describe, it } from "../../support/harness.ts";

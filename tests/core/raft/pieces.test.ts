@@ -3,7 +3,7 @@
  * comes out. tests/cases/raft/pieces.txt tests them in a group.
  */
 
-import { MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
+import { MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
 import { WriteReceiver, WriteSender } from "../../../core/agent/server/large-writes.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../core/agent/server/peer-requests.ts";
 import { encode } from "../../../core/codec/cbor.ts";

@@ -2,7 +2,7 @@
  * Sending and receiving snapshots: the reports of an attempt that was replaced by another, and the
  * saves that `stop` waits for.
  */
-import { MemorySnapshotStore } from "../../../adapters/shared/memory.ts";
+import { MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import type { RaftInput, RaftMessage, SnapshotPoint } from "../../../core/raft/messages.ts";

@@ -2,8 +2,9 @@
  * Encrypted pools in virtual time: keys are rotated while members crash, and encryption is enabled
  * member by member.
  */
-import { MemoryFileStore } from "../../../adapters/shared/memory.ts";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
+import { MemoryFileStore } from "../../../adapters/shared/storage/memory.ts";
 import type { Datagrams } from "../../../core/ports/datagrams.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { shuffle } from "../../../core/ports/random.ts";

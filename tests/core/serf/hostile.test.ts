@@ -4,7 +4,7 @@
  * and the memory that is kept is in proportion to the input.
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { decode, isMap, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";

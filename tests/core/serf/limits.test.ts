@@ -2,7 +2,7 @@
  * Gossip from an attacker: complete and well-formed messages, but more of them, larger ones, or
  * ones further ahead than any honest member sends.
  */
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { encode, Malformed } from "../../../core/codec/msgpack.ts";
 import type { ByteSource } from "../../../core/codec/value-stream.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";

@@ -1,5 +1,5 @@
-import { defaultMetricsSettings } from "../../../adapters/shared/metric-names.ts";
-import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import { defaultMetricsSettings } from "../../../adapters/shared/telemetry/metric-names.ts";
+import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
 import { SerfMetrics } from "../../../core/serf/metrics.ts";
 import { assert, it } from "../../support/harness.ts";
 

@@ -1,4 +1,4 @@
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { inTurns } from "../../../core/limits/turns.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";

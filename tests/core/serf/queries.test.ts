@@ -1,4 +1,4 @@
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../core/serf/config.ts";
 import { applyKeyRequest, encodeKeyRequest, encodeKeyResponse, summarizeKeyResponses } from "../../../core/serf/keys.ts";
 import { type Query, responseFlags } from "../../../core/serf/messages.ts";

@@ -3,7 +3,7 @@
  * network that delays, loses and duplicates them. Streams work while neither end is cut off. The
  * invariants are checked after each step.
  */
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { parseSocketIp } from "../../../core/go/ip.ts";
 import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig, serfDefaults } from "../../../core/serf/config.ts";

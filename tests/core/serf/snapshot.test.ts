@@ -1,4 +1,4 @@
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import { createPool, type PoolEvent } from "../../../core/serf/pool.ts";
 import { parseSnapshot, renderSnapshot } from "../../../core/serf/snapshot.ts";

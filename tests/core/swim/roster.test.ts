@@ -3,7 +3,7 @@
  * share.
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { type MemberState, MemberTable } from "../../../core/swim/members.ts";
 import { RosterTable, SharedMemberStates } from "../../../core/swim/roster.ts";
 import { calmLinks } from "../../simulator/gossip/network.ts";

@@ -1,5 +1,5 @@
 import { createRuntime } from "../../../adapters/node/runtime.ts";
-import { createHttpClient } from "../../../adapters/shared/http-client.ts";
+import { createHttpClient } from "../../../adapters/shared/http/http-client.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";

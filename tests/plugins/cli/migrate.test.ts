@@ -7,7 +7,7 @@ import { createDataDirInspector } from "../../../adapters/compose/data-files.ts"
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { fileLockName } from "../../../adapters/node-api/storage/directory-lock.ts";
 import { openStorage } from "../../../adapters/node-api/storage/storage.ts";
-import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/snapshot-file.ts";
+import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/storage/snapshot-file.ts";
 import { newAgentToken, newToken } from "../../../core/acl/tokens.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";

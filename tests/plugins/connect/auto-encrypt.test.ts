@@ -2,7 +2,7 @@
 import { isMap } from "../../../core/codec/msgpack.ts";
 import "reflect-metadata/lite";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
-import { certificates } from "../../../adapters/shared/certificates.ts";
+import { certificates } from "../../../adapters/shared/crypto/certificates.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";

@@ -1,6 +1,6 @@
 /** The lifetime of roots and intermediates, in virtual time and with real certificates. */
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
-import { certificates } from "../../../adapters/shared/certificates.ts";
+import { certificates } from "../../../adapters/shared/crypto/certificates.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";

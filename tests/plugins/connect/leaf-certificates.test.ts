@@ -1,7 +1,7 @@
 /** The certificates of services at an agent: their schedule, and who gets them. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
-import { certificates } from "../../../adapters/shared/certificates.ts";
+import { certificates } from "../../../adapters/shared/crypto/certificates.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { LeafCertificates } from "../../../plugins/connect/leaf-certificates.ts";
 import { LeafRenewer } from "../../../plugins/connect/leaf-holder.ts";

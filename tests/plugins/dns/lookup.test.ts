@@ -1,7 +1,7 @@
 /** Behaviour that scripts cannot test: randomness, waiting, failures and reloads. */
 
 import dnsPacket from "dns-packet";
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { MaxAgeCache } from "../../../core/agent/cache/fetched.ts";
 import type { ExecuteRequest } from "../../../core/api/prepared-queries.ts";
 import { AgentError } from "../../../core/types/errors.ts";

@@ -1,5 +1,5 @@
 /** The leader's loop with a real catalog, in virtual time. A write takes 100 ms. */
-import { createMetrics } from "../../../adapters/shared/metrics.ts";
+import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
 import type { ServerContext } from "../../../core/agent/extension.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";

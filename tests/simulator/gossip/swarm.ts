@@ -6,7 +6,7 @@
  *   2. liveness  the network heals; all tables agree within a bound, and an event reaches everyone once
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { type Random, randomBelow, randomBetween, shuffle } from "../../../core/ports/random.ts";
 import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { Millis } from "../../../core/types/ids.ts";

@@ -11,7 +11,7 @@
  * round trip, and fails if either direction is cut.
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import { consulProtocolVersions, type SerfConfig } from "../../../core/serf/config.ts";
 import type { SerfInput } from "../../../core/serf/inputs.ts";

@@ -11,7 +11,7 @@
  * A server must be able to notice the damage. So a lost write is lost only once a later one has
  * arrived. Before that, a single copy cannot tell it from a write that never happened. Only a
  * protocol that repairs logs from other copies could, and Consul's Raft has none either. A flipped
- * bit can be noticed anywhere, also in the last record (adapters/shared/wal-tear.ts).
+ * bit can be noticed anywhere, also in the last record (adapters/shared/storage/wal-tear.ts).
  */
 import type { Configuration } from "../../../core/raft/messages.ts";
 import { majority } from "../../../core/raft/quorum.ts";

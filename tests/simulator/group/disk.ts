@@ -6,9 +6,9 @@
  */
 
 import type { Machine } from "../../../adapters/memory-network/machine.ts";
-import { saltBytes } from "../../../adapters/shared/wal.ts";
-import { ReplayedWalState } from "../../../adapters/shared/wal-batch.ts";
-import { WalLog } from "../../../adapters/shared/wal-log.ts";
+import { saltBytes } from "../../../adapters/shared/storage/wal.ts";
+import { ReplayedWalState } from "../../../adapters/shared/storage/wal-batch.ts";
+import { WalLog } from "../../../adapters/shared/storage/wal-log.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import type { HardState, LogEntry, RaftStore, SnapshotStore } from "../../../core/ports/storage.ts";
 import { AgentError, unreachable } from "../../../core/types/errors.ts";

@@ -7,7 +7,7 @@
  * change the history of the others.
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { type Random, randomBelow, randomBetween, shuffle } from "../../../core/ports/random.ts";
 import { decodeConfiguration } from "../../../core/raft/membership.ts";
 import { type Configuration, entryConfiguration, type MembershipChange, type RaftMessage } from "../../../core/raft/messages.ts";

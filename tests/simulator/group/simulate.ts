@@ -15,7 +15,7 @@
  * the command line, scripts/simulate and scripts/replay run it.
  */
 
-import { createRandom, seedOf } from "../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";

@@ -1,7 +1,7 @@
 /** An agent's registrations, checks, files and anti-entropy with a real catalog. */
 
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
-import { MemoryFileStore } from "../../../../adapters/shared/memory.ts";
+import { MemoryFileStore } from "../../../../adapters/shared/storage/memory.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
 import { AntiEntropy, type AntiEntropyOptions } from "../../../../core/agent/local/anti-entropy.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";

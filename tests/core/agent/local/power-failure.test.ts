@@ -3,7 +3,7 @@
 import { resolve } from "node:path";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { NodeFileStore } from "../../../../adapters/node-api/storage/files.ts";
-import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../../adapters/shared/crypto/random.ts";
 import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/checks/driver.ts";
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import { createLocalPersistence } from "../../../../core/agent/local/persisted.ts";

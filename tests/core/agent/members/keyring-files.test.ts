@@ -1,4 +1,4 @@
-import { MemoryFileStore } from "../../../../adapters/shared/memory.ts";
+import { MemoryFileStore } from "../../../../adapters/shared/storage/memory.ts";
 import { openKeyrings } from "../../../../core/agent/members/keyring-files.ts";
 import { text, toBase64, utf8 } from "../../../../core/types/bytes.ts";
 import { messageOf } from "../../../../core/types/errors.ts";

@@ -3,7 +3,7 @@
  * pool. One of those has a client.
  */
 
-import { createRandom, seedOf } from "../../../../adapters/shared/random.ts";
+import { createRandom, seedOf } from "../../../../adapters/shared/crypto/random.ts";
 import { KeyringOperations } from "../../../../core/agent/members/keyring.ts";
 import { disabledAclApi } from "../../../../core/api/acl.ts";
 import type { KeyringRequest, KeyringResponse } from "../../../../core/api/keyring.ts";

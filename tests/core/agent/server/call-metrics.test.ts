@@ -1,4 +1,4 @@
-import { createMetrics } from "../../../../adapters/shared/metrics.ts";
+import { createMetrics } from "../../../../adapters/shared/telemetry/metrics.ts";
 import { ServerCallMetrics } from "../../../../core/agent/server/call-metrics.ts";
 import type { StoreApi } from "../../../../core/api/store.ts";
 import { Fields } from "../../../../core/codec/fields.ts";

@@ -1,4 +1,4 @@
-import { memoryStorage } from "../../../../adapters/shared/memory.ts";
+import { memoryStorage } from "../../../../adapters/shared/storage/memory.ts";
 import { writeReplicatedRecords } from "../../../../core/agent/leader/replication.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
 import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";

@@ -1,6 +1,6 @@
 /** Recovery with peers.json: its forms, its errors, and that a crash at any point does no harm. */
 
-import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/memory.ts";
+import { MemoryRaftStore, memoryStorage } from "../../../../adapters/shared/storage/memory.ts";
 import { parsePeers } from "../../../../core/agent/server/raft/peers-file.ts";
 import {
   peersFileName,

@@ -1,0 +1,46 @@
+import type { Clock, Timer } from "../../../core/ports/clock.ts";
+import type { FileWatch } from "../../../core/ports/file-watch.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+
+/** The time between two polls of the files. */
+const lookInterval: Millis = 1_000;
+/** Looking takes at most this part of the time, also in a directory with thousands of files. */
+const lookShareMax = 1 / 50;
+
+/**
+ * `FileWatch` that looks at the files again and again. `look` returns a text that differs whenever
+ * something at the path has changed.
+ *
+ * The notifications of operating systems would save these looks. But there are none for network
+ * file systems, and for a path through symbolic links, as in Kubernetes' config maps, each part of
+ * the way would have to be watched, and watched again after each change.
+ */
+export function createPollingFileWatch(clock: Clock, look: (path: string) => Promise<string>): FileWatch {
+  return {
+    follow(paths, changed) {
+      let timer: Timer | undefined;
+      let ended = false;
+      /** The files as they were at the last call of `changed`. */
+      let known: string | undefined;
+      let last: string | undefined;
+      const turn = async (): Promise<void> => {
+        const began = clock.monotonic();
+        const seen = (await Promise.all(paths.map(look))).join("\n");
+        if (ended) return;
+        timer = clock.after(Math.max(lookInterval, (clock.monotonic() - began) / lookShareMax), () => void turn());
+        // The program that writes a file may not be done yet, so a change counts once two looks
+        // in a row saw the same.
+        const counts = known === undefined || (seen !== known && seen === last);
+        last = seen;
+        if (!counts) return;
+        known = seen;
+        changed();
+      };
+      void turn();
+      return () => {
+        ended = true;
+        timer?.cancel();
+      };
+    },
+  };
+}

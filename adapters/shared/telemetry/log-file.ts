@@ -1,0 +1,191 @@
+/**
+ * Writes the log to files. A new file is begun when the current one is too large or too old. Names
+ * and rules are those of Consul 1.8.
+ *
+ *   -log-file=dir/          dir/consul-1795196520800925510.log      the time at which the file was created, in nanoseconds
+ *   -log-file=dir/my.txt    dir/my-1795196531356501384.txt
+ *   -log-file=dir/agent     dir/agent-1795196534851026327.log
+ *
+ * Every start of the agent begins a new file; existing files are never written to. When the file
+ * has reached `rotateBytes` or the age `rotateDuration`, the next line begins a new one. Before
+ * that, the oldest files are removed, so that `maxFiles` stay besides the new one (with 0 all, with
+ * a negative number none). Consul removes whatever looks like "my-*.txt". Here the middle must be
+ * digits, so that the files of another agent called "my-other.txt" are safe.
+ */
+
+import { LineQueue } from "../../../core/limits/line-queue.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
+import type { Host } from "../../../core/ports/host.ts";
+import { utf8 } from "../../../core/types/bytes.ts";
+import { messageOf } from "../../../core/types/errors.ts";
+import type { Millis } from "../../../core/types/ids.ts";
+import { logOutputFailing } from "../../../core/warnings/resources.ts";
+import type { WarningSink } from "../../../core/warnings/warnings.ts";
+
+export interface LogFileOptions {
+  /** The value of `log_file`: the name of a file, or a directory with a slash at its end. */
+  readonly path: string;
+  /** 0: files grow without limit. */
+  readonly rotateBytes: number;
+  readonly rotateDuration: Millis;
+  readonly maxFiles: number;
+  readonly host: Pick<Host, "writeFile" | "appendFile" | "removeFile" | "readDirectory" | "withSlashes">;
+  readonly clock: Pick<Clock, "wall" | "monotonic">;
+  /**
+   * Formats the line that says how many lines are missing, because the disk did not keep up or
+   * could not be written.
+   */
+  readonly missing: (lines: number) => string;
+  /**
+   * Called when a file cannot be written or removed. It is called again only after a write has
+   * succeeded.
+   */
+  readonly onError: (reason: string) => void;
+  readonly warnings?: WarningSink | undefined;
+}
+
+/** Most UTF-16 units of lines that wait for the disk. */
+export const waitingCharactersMax = 8 * 1024 * 1024;
+
+const fileMode = 0o640;
+const defaultName = "consul.log";
+
+export class LogFile {
+  readonly #options: LogFileOptions;
+  readonly #directory: string;
+  readonly #prefix: string;
+  readonly #extension: string;
+  #current = "";
+  #lastStamp = "";
+  #begunAt: Millis = 0;
+  #bytes = 0;
+  readonly #waiting: LineQueue;
+  #writing: Promise<void> | undefined;
+  #broken = false;
+  /** Whether the file may end within a line, because a full disk took only a part. */
+  #torn = false;
+
+  /** If {@link begin} has not succeeded, each write tries it first. */
+  constructor(options: LogFileOptions) {
+    this.#options = options;
+    this.#waiting = new LineQueue(waitingCharactersMax, options.missing);
+    const slash = (options.host.withSlashes?.(options.path) ?? options.path).lastIndexOf("/") + 1;
+    this.#directory = options.path.slice(0, slash);
+    const name = options.path.slice(slash) || defaultName;
+    const dot = name.lastIndexOf(".");
+    this.#extension = dot < 0 ? ".log" : name.slice(dot);
+    this.#prefix = `${dot < 0 ? name : name.slice(0, dot)}-`;
+  }
+
+  /** Appends a line, which is given without its line break. Never throws. */
+  write(line: string): void {
+    this.#waiting.add(line);
+    this.#writing ??= this.#drain();
+  }
+
+  /** Resolves when every line so far was written, or could not be. */
+  async flushed(): Promise<void> {
+    await this.#writing;
+  }
+
+  /** Lines that arrive during a write are written together in the next one. */
+  async #drain(): Promise<void> {
+    // Wait until this turn is over, so that its lines are written together.
+    await Promise.resolve();
+    for (let taken = this.#waiting.take(); taken !== undefined; taken = this.#waiting.take()) {
+      try {
+        await this.#append(taken.lines);
+        this.#broken = false;
+        this.#options.warnings?.clear(logOutputFailing, "log_file");
+      } catch (error) {
+        this.#waiting.lose(taken);
+        this.#torn = true;
+        this.#options.warnings?.raise(logOutputFailing, messageOf(error), "log_file");
+        this.#reportError(messageOf(error));
+        break;
+      }
+    }
+    this.#writing = undefined;
+  }
+
+  async #append(lines: readonly string[]): Promise<void> {
+    const isBegun = this.#current !== "";
+    if (!isBegun) await this.begin();
+    let together = this.#torn && isBegun ? "\n" : "";
+    this.#torn = false;
+    const flush = async (): Promise<void> => {
+      const content = utf8(together);
+      together = "";
+      if (content.length > 0) await this.#options.host.appendFile(this.#current, content);
+    };
+    for (const line of lines) {
+      if (this.#isFull()) {
+        await flush();
+        await this.#rotate();
+      }
+      const written = `${line}\n`;
+      together += written;
+      this.#bytes += utf8(written).length;
+    }
+    await flush();
+  }
+
+  #isFull(): boolean {
+    const { rotateBytes, rotateDuration, clock } = this.#options;
+    return (rotateBytes > 0 && this.#bytes >= rotateBytes) || clock.monotonic() - this.#begunAt >= rotateDuration;
+  }
+
+  /** If no file can be created any more, the old one stays in use. */
+  async #rotate(): Promise<void> {
+    try {
+      // An old file that cannot be removed, as one in a viewer on Windows, must not stop rotation.
+      await this.#prune().catch((error: unknown) => this.#reportError(messageOf(error)));
+      await this.begin();
+    } catch (error) {
+      this.#reportError(messageOf(error));
+    }
+  }
+
+  async #prune(): Promise<void> {
+    const { maxFiles, host } = this.#options;
+    if (maxFiles === 0) return;
+    const files = (await host.readDirectory(this.#directory || ".")).filter((name) => this.#isOurs(name)).sort();
+    const stale = maxFiles < 0 ? files : files.slice(0, Math.max(0, files.length - maxFiles));
+    // The newest go first, so that a file that stays in use does not keep all later ones.
+    for (const name of stale.reverse()) await host.removeFile(this.#directory + name);
+  }
+
+  #isOurs(name: string): boolean {
+    if (!name.startsWith(this.#prefix) || !name.endsWith(this.#extension)) return false;
+    return /^\d+$/.test(name.slice(this.#prefix.length, name.length - this.#extension.length));
+  }
+
+  /**
+   * Begins a new file, whatever exists. Rejects with the host's text ("open dir/x-1795….log: no
+   * such file or directory").
+   */
+  async begin(): Promise<void> {
+    const { host, clock } = this.#options;
+    const stamp = this.#stamp();
+    const path = `${this.#directory}${this.#prefix}${stamp}${this.#extension}`;
+    await host.writeFile(path, utf8(""), fileMode);
+    this.#current = path;
+    this.#lastStamp = stamp;
+    this.#begunAt = clock.monotonic();
+    this.#bytes = 0;
+  }
+
+  /**
+   * The clock gives milliseconds only. The digits below them distinguish files of the same
+   * millisecond, and keep them in order.
+   */
+  #stamp(): string {
+    const now = `${Math.floor(this.#options.clock.wall())}000000`;
+    return this.#lastStamp < now ? now : String(BigInt(this.#lastStamp) + 1n);
+  }
+
+  #reportError(reason: string): void {
+    if (!this.#broken) this.#options.onError(reason);
+    this.#broken = true;
+  }
+}
