@@ -1,5 +1,5 @@
-/** Applies the rules of core/types/rules.ts to the arguments of the client. */
-import { createArgumentParser, type Rules } from "../../core/types/rules.ts";
+/** Applies the rules of core/values/rules.ts to the arguments of the client. */
+import { createArgumentParser, type Rules } from "../../core/values/rules.ts";
 import { ConsulError } from "./errors.ts";
 
 export const { parseArgument, parseOptions } = createArgumentParser((message) => new ConsulError("invalid", message));

@@ -15,7 +15,7 @@
 import { type Client, createClientParts } from "./create.ts";
 import { type ClientOptions, clientRules, parseClientOptions } from "./transport.ts";
 
-export type { Duration } from "../../core/types/rules.ts";
+export type { Duration } from "../../core/values/rules.ts";
 export type { CheckOptions, RegistrationOptions } from "./definition.ts";
 export type { Entry, Value } from "./entry.ts";
 export { ConsulError } from "./errors.ts";

@@ -20,7 +20,7 @@ import {
   type Rules,
   rule,
   string,
-} from "../../core/types/rules.ts";
+} from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 
 const ttlDefault = 15_000;

@@ -1,5 +1,5 @@
 /** The health checks in the catalog. */
-import { nonEmpty, oneOf, type Rules } from "../../core/types/rules.ts";
+import { nonEmpty, oneOf, type Rules } from "../../core/values/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import { pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";

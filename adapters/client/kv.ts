@@ -1,6 +1,6 @@
 /** Keys and values. */
-import { parseWithExactFlags } from "../../core/types/kv-flags.ts";
-import { boolean, callback, defined, integer, type Rules } from "../../core/types/rules.ts";
+import { parseWithExactFlags } from "../../core/values/kv-flags.ts";
+import { boolean, callback, defined, integer, type Rules } from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";

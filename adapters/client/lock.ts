@@ -9,7 +9,7 @@ import {
   type Parsed,
   period,
   type Rules,
-} from "../../core/types/rules.ts";
+} from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import type { Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";

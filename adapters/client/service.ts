@@ -1,5 +1,5 @@
 /** Finding the healthy instances of a service. */
-import { listOf, type Rules, string } from "../../core/types/rules.ts";
+import { listOf, type Rules, string } from "../../core/values/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
 import { pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";

@@ -17,7 +17,7 @@ import {
   string,
   timeLimit,
   typeOf,
-} from "../../core/types/rules.ts";
+} from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import { abortAfter, abortable, backOff, linkedAbortController } from "./waiting.ts";

@@ -50,7 +50,7 @@ import {
   type Rules,
   rule,
   string,
-} from "../../core/types/rules.ts";
+} from "../../core/values/rules.ts";
 import type { Client } from "../client/create.ts";
 import { type InProcessHttpServer, withInProcessFetch } from "../shared/http/capture-http.ts";
 import { embeddedAgentRequest } from "../shared/http/request-for.ts";

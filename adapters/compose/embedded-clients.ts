@@ -2,7 +2,7 @@
 import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import { assert } from "../../core/types/errors.ts";
-import { string } from "../../core/types/rules.ts";
+import { string } from "../../core/values/rules.ts";
 import type { Client } from "../client/create.ts";
 import { warnOnConsole } from "../client/transport.ts";
 import { createInProcessClient, disconnectedError } from "../plugin/support/client.ts";

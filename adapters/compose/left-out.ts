@@ -4,7 +4,7 @@ import { allChecksOf, type ServiceDefinition } from "../../core/config/definitio
 import type { ConfigSources } from "../../core/config/load.ts";
 import type { Hooks } from "../../core/plugin/hooks.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { listOf, string } from "../../core/types/rules.ts";
+import { listOf, string } from "../../core/values/rules.ts";
 import { type Requirement, requirements } from "./required-plugins.ts";
 
 /** The name of a built-in feature that can be left out. */

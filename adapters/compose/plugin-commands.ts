@@ -5,7 +5,7 @@ import { proxyFromEnvironment } from "../../core/go/http-proxy.ts";
 import { pause } from "../../core/ports/clock.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { integer } from "../../core/types/rules.ts";
+import { integer } from "../../core/values/rules.ts";
 import type { AddedCommand } from "../../plugins/cli/added-commands.ts";
 import { clientFlags } from "../../plugins/cli/client-flags.ts";
 import { clientSettings, type SharedFlagValues } from "../../plugins/cli/client-settings.ts";

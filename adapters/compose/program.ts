@@ -2,7 +2,7 @@
 import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { type Rules, rule } from "../../core/types/rules.ts";
+import { type Rules, rule } from "../../core/values/rules.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { type Feature, parseWithout, requireFeature } from "./left-out.ts";
 

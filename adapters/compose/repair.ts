@@ -4,7 +4,7 @@ import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { boolean, defined, nonEmpty, type Rules, string } from "../../core/types/rules.ts";
+import { boolean, defined, nonEmpty, type Rules, string } from "../../core/values/rules.ts";
 
 /** By default the agent's own datacenter, and its default token. */
 export type Where = Pick<WriteOptions, "datacenter" | "token">;

@@ -1,4 +1,4 @@
-import { type Duration, duration } from "../../core/types/rules.ts";
+import { type Duration, duration } from "../../core/values/rules.ts";
 import { parseArgument } from "../client/arguments.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Checks the shape of a plugin, which may come from plain JavaScript. */
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule, typeOf } from "../../core/types/rules.ts";
+import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule, typeOf } from "../../core/values/rules.ts";
 import { parseCommand } from "./extensions/commands.ts";
 import type { Plugin, PluginLifecycle } from "./plugin.ts";
 import { schemaRule } from "./support/schema.ts";

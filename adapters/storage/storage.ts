@@ -2,7 +2,7 @@
 import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { callback } from "../../core/types/rules.ts";
+import { callback } from "../../core/values/rules.ts";
 import { openKeyValueStorage } from "../web/key-value-storage.ts";
 import type { OpenKeyValueStore } from "../web/key-value-store.ts";
 

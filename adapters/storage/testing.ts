@@ -4,7 +4,7 @@
  */
 import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import { callback } from "../../core/types/rules.ts";
+import { callback } from "../../core/values/rules.ts";
 import { checkedKeyValueStore, openKeyValueStorage } from "../web/key-value-storage.ts";
 import type { KeyValueStore } from "../web/key-value-store.ts";
 import {

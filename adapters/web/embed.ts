@@ -2,7 +2,7 @@
 
 import { parseOptions } from "../../core/config/arguments.ts";
 import { AgentError } from "../../core/types/errors.ts";
-import { callback, type Rules } from "../../core/types/rules.ts";
+import { callback, type Rules } from "../../core/values/rules.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent } from "../compose/embed.ts";

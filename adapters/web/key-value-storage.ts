@@ -8,7 +8,7 @@
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
-import { listOf, type Rule, rule, string, typeOf } from "../../core/types/rules.ts";
+import { listOf, type Rule, rule, string, typeOf } from "../../core/values/rules.ts";
 import { checkAndStampDataFormat } from "../shared/storage/data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";
 import { KeyValueRaftStore } from "./key-value-log.ts";

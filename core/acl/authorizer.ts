@@ -1,5 +1,5 @@
 /** The ACL authorizer (Consul's `acl.Authorizer`): permissions, and the decisions about them. */
-import { foldCase } from "../types/names.ts";
+import { foldCase } from "../values/names.ts";
 
 /** The resources whose rules have no names. */
 export const unnamedResources = ["acl", "keyring", "mesh", "operator", "peering"] as const;

@@ -1,7 +1,8 @@
 /** Merges rules into an `Authorizer`. */
+
+import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../limits/steps.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import { toHex, utf8 } from "../types/bytes.ts";
-import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../types/steps.ts";
 import {
   type Action,
   type Authorizer,

@@ -4,7 +4,7 @@
  */
 
 import { connectDestinationName, type ServiceFields } from "../catalog/model/records.ts";
-import { sameName } from "../types/names.ts";
+import { sameName } from "../values/names.ts";
 import type { Permission } from "./authorizer.ts";
 
 const operatorWrite: Permission = { resource: "operator", action: "write" };

@@ -1,5 +1,5 @@
 /** Finds the rule for a name among the merged rules of one resource, without allocating. */
-import { type Steps, visitAll } from "../types/steps.ts";
+import { type Steps, visitAll } from "../limits/steps.ts";
 import type { Action, Rule } from "./authorizer.ts";
 
 /** "write" includes "list", which includes "read". */

@@ -15,9 +15,9 @@ import { stringTokenValue } from "../hcl/hcl.ts";
 import { parseJsonTree } from "../hcl/json-tree.ts";
 import { formatParseError, type HclItem, type HclNode, parseHclFile } from "../hcl/parser.ts";
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
+import { type Steps, visitAll } from "../limits/steps.ts";
 import { policyCharactersMax } from "../limits/work-limits.ts";
 import { AgentError, rejected } from "../types/errors.ts";
-import { type Steps, visitAll } from "../types/steps.ts";
 import { type Resource, type Rule, unnamedResources } from "./authorizer.ts";
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */

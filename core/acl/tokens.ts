@@ -5,7 +5,7 @@ import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
 import { toBase64, toHex, utf8 } from "../types/bytes.ts";
 import type { Json } from "../types/json.ts";
-import { foldCase } from "../types/names.ts";
+import { foldCase } from "../values/names.ts";
 import { hashSecret } from "./secrets.ts";
 
 interface Ports {

@@ -1,7 +1,7 @@
 /** Rewrites rules from before Consul 1.4 in today's syntax. */
 
 import { goQuoteWhole } from "../go/text.ts";
-import { type Steps, sortInSteps, visitAll } from "../types/steps.ts";
+import { type Steps, sortInSteps, visitAll } from "../limits/steps.ts";
 import { decodeRules } from "./rules.ts";
 
 /**

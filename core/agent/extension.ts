@@ -10,7 +10,7 @@ export { validateMetadata } from "../catalog/model/validate-service.ts";
 export { caseInsensitiveKey } from "../catalog/tables/table.ts";
 export type { CatalogReader, ServerContext } from "../plugin/rpc.ts";
 export { type LeaderRoutine, leaderRoutines, type QueryPrerequisite, queryPrerequisites } from "../plugin/server.ts";
-export { foldCase } from "../types/names.ts";
+export { foldCase } from "../values/names.ts";
 
 // RPC methods and calls.
 

@@ -50,7 +50,7 @@ export { topics, type Unwatch } from "../catalog/tables/watch.ts";
 export { list, map, struct, text } from "../schema/schema.ts";
 export type { RecordShape } from "../schema/table.ts";
 export { withJitter } from "../time/waiters.ts";
-export { foldCase } from "../types/names.ts";
+export { foldCase } from "../values/names.ts";
 
 // Subscriptions to the instances of a service, for a plugin that serves them in its own protocol.
 
@@ -244,6 +244,7 @@ export { FairSemaphore } from "../limits/fair-semaphore.ts";
 export { LruCache } from "../limits/lru-cache.ts";
 export { RefusalLog } from "../limits/refusal-log.ts";
 export { filterBudget } from "../limits/step-budget.ts";
+export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../limits/steps.ts";
 export { type SharedTurns, Turns } from "../limits/turns.ts";
 export { TimeBudget, type TimeBudgetCharge, unauthenticatedCpuShare } from "../limits/unauthenticated.ts";
 export { jsonBodyLimits } from "../limits/work-limits.ts";
@@ -264,7 +265,6 @@ export { compareAsUtf8 } from "../types/bytes.ts";
 export { badRequest, isServerOutageError, rejected } from "../types/errors.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
 export { withoutEmpty } from "../types/json.ts";
-export { collectInSteps, filterInSteps, sortInSteps, visitAll } from "../types/steps.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
 

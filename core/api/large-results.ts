@@ -7,13 +7,13 @@
  * So blocking queries, caches and merged reads treat both alike, and never hold a large one.
  */
 import type { QueryKind, ResultItemOf } from "../catalog/model/queries.ts";
+import type { Steps } from "../limits/steps.ts";
 import { Turns } from "../limits/turns.ts";
 import { heldResponseBytesMax } from "../limits/work-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Transfer } from "../time/transfer.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import type { Steps } from "../types/steps.ts";
 import type { CachedResult, SharedRead, StoreApi, StreamOptions } from "./store.ts";
 
 /** The rendered result of a shared read, if it is a list that may be large. */

@@ -6,7 +6,7 @@ import { type Catalog, unsharedBytesOf } from "../catalog/catalog.ts";
 import { limitsForData } from "../limits/memory-shares.ts";
 import type { MemorySizes } from "../ports/memory.ts";
 import { logSharesMax } from "../raft/snapshots.ts";
-import { memoryUsageThresholds } from "../types/thresholds.ts";
+import { memoryUsageThresholds } from "../warnings/thresholds.ts";
 import type { StateSize } from "./state-size.ts";
 
 const mebibyte = 1024 * 1024;

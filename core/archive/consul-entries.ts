@@ -19,8 +19,8 @@ import { decodeEntryRequest, encodeEntryRecord } from "../endpoints/wire/config-
 import { decodeIntention, encodeIntention } from "../endpoints/wire/intention.ts";
 import { packValues, Unpacker, unpackArgs } from "../rpc/packed.ts";
 import type { JsonObject } from "../types/json.ts";
-import { NameMap } from "../types/names.ts";
-import { deepEqual } from "../types/same.ts";
+import { NameMap } from "../values/names.ts";
+import { deepEqual } from "../values/same.ts";
 import {
   type ConsulRecord,
   encodeExtensionRows,

@@ -18,7 +18,7 @@ import { jsonObjectToMsgpackMap, type Struct } from "../endpoints/wire/values.ts
 import { goQuote } from "../go/text.ts";
 import { rejected } from "../types/errors.ts";
 import { isObject, type Json, type JsonObject } from "../types/json.ts";
-import { deepEqual } from "../types/same.ts";
+import { deepEqual } from "../values/same.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];
 /** A row as a snapshot of the catalog has it. */

@@ -9,7 +9,7 @@ import { timeField } from "../endpoints/wire/values.ts";
 import { unpackArgs } from "../rpc/packed.ts";
 import { type Bytes, concat, strictText, toBase64 } from "../types/bytes.ts";
 import type { ExactJson } from "../types/json.ts";
-import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../values/time-zone.ts";
 import { aclRecordType, extensionField, recordType } from "./consul-records.ts";
 import { recordBytesMax, recordLimits } from "./read-state.ts";
 

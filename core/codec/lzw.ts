@@ -6,8 +6,9 @@
  * senders (Consul 1.8) do not begin with a clear code, newer ones do. Both can be decoded, and
  * either can be sent.
  */
+
+import { finish, type Steps } from "../limits/steps.ts";
 import type { Bytes } from "../types/bytes.ts";
-import { finish, type Steps } from "../types/steps.ts";
 
 const clearCode = 256;
 const endCode = 257;

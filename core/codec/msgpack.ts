@@ -10,8 +10,9 @@
  * "new"`. A length in the input is not trusted before that many bytes are there, so the size of the
  * input limits the cost of decoding.
  */
+
+import type { Steps } from "../limits/steps.ts";
 import { type Bytes, concat, emptyBytes, textKeepingBom, utf8 } from "../types/bytes.ts";
-import type { Steps } from "../types/steps.ts";
 
 /**
  * The result of `decode`. Strings are returned as bytes, because only the reader of a field knows

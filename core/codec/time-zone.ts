@@ -10,9 +10,9 @@
  * zone by its name only, and where /etc/localtime is a copy, as in many containers, they use UTC.
  */
 import { type Bytes, text } from "../types/bytes.ts";
-import { calendarDate, dayNumber } from "../types/calendar.ts";
 import type { EpochMillis } from "../types/ids.ts";
-import type { LocalOffset, TimeZone } from "../types/time-zone.ts";
+import { calendarDate, dayNumber } from "../values/calendar.ts";
+import type { LocalOffset, TimeZone } from "../values/time-zone.ts";
 
 const headerBytes = 44;
 const daySeconds = 86_400;

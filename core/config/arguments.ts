@@ -1,6 +1,6 @@
-/** Applies the rules of core/types/rules.ts to the arguments of an embedded agent. */
+/** Applies the rules of core/values/rules.ts to the arguments of an embedded agent. */
 import { AgentError } from "../types/errors.ts";
-import { createArgumentParser } from "../types/rules.ts";
+import { createArgumentParser } from "../values/rules.ts";
 
 export const { parseArgument } = createArgumentParser((message) => new AgentError("bad-request", { message }));
 

@@ -5,7 +5,7 @@
 
 import { AgentError } from "../types/errors.ts";
 import { isObject, type Json } from "../types/json.ts";
-import { type Duration, type InBothCases, json, port } from "../types/rules.ts";
+import { type Duration, type InBothCases, json, port } from "../values/rules.ts";
 import { parseArgument } from "./arguments.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";

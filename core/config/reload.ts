@@ -1,6 +1,6 @@
 /** Decides which differences between two configurations take effect while the agent runs. */
 
-import { deepEqual } from "../types/same.ts";
+import { deepEqual } from "../values/same.ts";
 import type { AgentConfig } from "./config.ts";
 
 export interface ReloadPlan {

@@ -9,7 +9,7 @@ import { freeFormDepthMax } from "../limits/work-limits.ts";
 import { type Shape, type StructShape, zeroOf } from "../schema/schema.ts";
 import { AgentError, badRequest } from "../types/errors.ts";
 import { isObject, isZeroValue, type Json, type JsonObject } from "../types/json.ts";
-import { deepEqual } from "../types/same.ts";
+import { deepEqual } from "../values/same.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, unsupportedEntryKinds } from "./entry-schema.ts";
 

@@ -6,7 +6,7 @@ import { utf8 } from "../types/bytes.ts";
 import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
-import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../values/time-zone.ts";
 
 /** `value` is in the stored form. */
 export function stringifyByShape(shape: Shape, value: Json = zeroOf(shape)): string {

@@ -8,7 +8,7 @@ import type { Shape } from "../schema/schema.ts";
 import { exceedsUtf8Length, fromBase64 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
 import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
-import { foldCase } from "../types/names.ts";
+import { foldCase } from "../values/names.ts";
 import {
   type ConfigEntry,
   canonicalEntryName,

@@ -4,8 +4,8 @@ import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
-import { sameName } from "../types/names.ts";
-import { deepEqual } from "../types/same.ts";
+import { sameName } from "../values/names.ts";
+import { deepEqual } from "../values/same.ts";
 import type { IntentionPermission, JwtRequirement, RemoteSourceFields } from "./config-entries.ts";
 
 /** Each part may be "*". */

@@ -9,7 +9,7 @@ import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
 import { catalogCheckType } from "../config/definitions/check-kind.ts";
 import { compareAsUtf8 } from "../types/bytes.ts";
 import { rejected } from "../types/errors.ts";
-import { sameName } from "../types/names.ts";
+import { sameName } from "../values/names.ts";
 import {
   type Call,
   doneResult,

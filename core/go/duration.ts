@@ -1,7 +1,7 @@
 import type { Millis } from "../types/ids.ts";
-import { nanosecondsMax } from "../types/parse-duration.ts";
+import { nanosecondsMax } from "../values/parse-duration.ts";
 
-export { parseDuration } from "../types/parse-duration.ts";
+export { parseDuration } from "../values/parse-duration.ts";
 
 /** The longest duration in whole milliseconds. Beyond it, rounding could leave Go's range. */
 const millisMax = Math.floor(nanosecondsMax / 1e6);

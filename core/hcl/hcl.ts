@@ -20,8 +20,8 @@
 import { parseJson } from "../go/json.ts";
 import { parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { setOwnProperty } from "../go/text.ts";
+import { finish } from "../limits/steps.ts";
 import { badRequest, messageOf } from "../types/errors.ts";
-import { finish } from "../types/steps.ts";
 import { formatParseError, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 import { unquoteHcl } from "./strings.ts";

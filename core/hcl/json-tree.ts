@@ -3,9 +3,9 @@
  * key, and accepts a comma before a closing bracket, as Consul does in the rules of a policy.
  */
 import { parseJson } from "../go/json.ts";
+import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
 import { repeatedBlockNamesLengthMax } from "../limits/work-limits.ts";
 import { badRequest, messageOf } from "../types/errors.ts";
-import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { depthMax, formatParseError, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 

@@ -11,8 +11,9 @@
  * silently drops an assignment that the end of the file cuts off, and ignores extra commas in a
  * list.
  */
+
+import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
 import { badRequest } from "../types/errors.ts";
-import { rowsBetweenPauses, type Steps } from "../types/steps.ts";
 import { type HclPosition, HclScanner, type HclToken } from "./scanner.ts";
 
 export type HclNode =

@@ -3,15 +3,15 @@
  *
  *   work ──steps──► a turn ──over──► everything else that is ready ──► the next turn …
  *
- * The work itself says where it can pause (core/types/steps.ts), and all limits are in
+ * The work itself says where it can pause (core/limits/steps.ts), and all limits are in
  * core/limits/work-limits.ts.
  */
 
 import { type Clock, runSoon } from "../ports/clock.ts";
 import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
-import type { Steps } from "../types/steps.ts";
 import { FairQueue } from "./fair-queue.ts";
+import type { Steps } from "./steps.ts";
 import { turnMax } from "./work-limits.ts";
 
 export class Turns {

@@ -60,6 +60,7 @@ export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts
 
 export { Backoff, type BackoffRange, backoffDelay } from "../limits/backoff.ts";
 export { RateLimit } from "../limits/rate-limit.ts";
+export type { Steps } from "../limits/steps.ts";
 export { inTurns, piecesInTurns } from "../limits/turns.ts";
 export { pause } from "../ports/clock.ts";
 export { abortWith, CancelSource } from "../time/cancel-source.ts";
@@ -67,7 +68,6 @@ export { mapConcurrently } from "../time/map-concurrently.ts";
 export { withTimeout } from "../time/with-timeout.ts";
 export { type Cancel, cancelledError } from "../types/cancel.ts";
 export type { EpochMillis, Millis } from "../types/ids.ts";
-export type { Steps } from "../types/steps.ts";
 
 // Addresses and DNS.
 
@@ -77,7 +77,7 @@ export { dnsRecordTypes, encodeDnsQuery } from "../dns/packets.ts";
 export { type DecodedDnsRecord, type DnsMessage, decodeDnsMessage } from "../dns/read-message.ts";
 export { inNetworks, parseSocketIp } from "../go/ip.ts";
 export { type Address, formatAddress } from "../ports/net.ts";
-export { isSecureUrl } from "../types/secure-url.ts";
+export { isSecureUrl } from "../values/secure-url.ts";
 
 // Errors.
 
@@ -85,8 +85,8 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 
 // Warnings.
 
-export { certExpiryWarningWindow } from "../types/thresholds.ts";
 export { leaderOutages } from "../warnings/network.ts";
+export { certExpiryWarningWindow } from "../warnings/thresholds.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 
 // Bytes, text and JSON.
@@ -96,6 +96,6 @@ export { parseExactJson } from "../go/json.ts";
 export { parseBool } from "../go/numbers.ts";
 export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";
 export { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
-export { joinKeyPath } from "../types/key-path.ts";
-export { oneLine } from "../types/one-line.ts";
-export { deepEqual } from "../types/same.ts";
+export { joinKeyPath } from "../values/key-path.ts";
+export { oneLine } from "../values/one-line.ts";
+export { deepEqual } from "../values/same.ts";

@@ -1,6 +1,6 @@
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
-import type { TimeZone } from "../types/time-zone.ts";
+import type { TimeZone } from "../values/time-zone.ts";
 
 /** A pending callback of a {@link Clock}. */
 export interface Timer {

@@ -1,6 +1,6 @@
 /** Tables, which map the properties of our records to the fields of Consul's structs. */
 import { assert } from "../types/errors.ts";
-import { deepEqual } from "../types/same.ts";
+import { deepEqual } from "../values/same.ts";
 import type { FieldOptions, Shape, StructShape } from "./schema.ts";
 
 /** A struct whose values have the type `Row`. */

@@ -3,10 +3,10 @@
 import type { Clock, Logger, Metrics } from "../ports/mod.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { StringMap } from "../types/json.ts";
-import { autoEncryptWarningWindow, certExpiryWarningWindow } from "../types/thresholds.ts";
-import { formatLocalTimestamp, utc } from "../types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../values/time-zone.ts";
 import { type Problem, WarningGroup } from "../warnings/group.ts";
 import { certificateExpired, certificateExpiring, certificateNotYetValid, httpsCertificateExpired } from "../warnings/network.ts";
+import { autoEncryptWarningWindow, certExpiryWarningWindow } from "../warnings/thresholds.ts";
 import type { WarningSink, WarningType } from "../warnings/warnings.ts";
 import type { LoadedTlsConfig, PemWithExpiry } from "./files.ts";
 

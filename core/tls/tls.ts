@@ -16,7 +16,7 @@ import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOption
 import { firstByte } from "../rpc/first-byte.ts";
 import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
 import { AgentError, assert, messageOf } from "../types/errors.ts";
-import { deepEqual } from "../types/same.ts";
+import { deepEqual } from "../values/same.ts";
 import { certificateFilesUnusable, httpsCertificateMissing } from "../warnings/network.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import { ExpiryMonitor } from "./expiry.ts";

@@ -11,7 +11,7 @@
  */
 import type { Clock } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
-import { oneLine } from "../types/one-line.ts";
+import { oneLine } from "../values/one-line.ts";
 
 /** "critical" means that something does not work now. "warning" is for all other problems. */
 export type Severity = "critical" | "warning";

@@ -10,7 +10,7 @@ import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
 import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { oneLine } from "../../core/types/one-line.ts";
+import { oneLine } from "../../core/values/one-line.ts";
 import { loadProvider } from "./built-in.ts";
 import { hideSecrets, resolveProviderOptions } from "./options.ts";
 

@@ -5,7 +5,7 @@
 import { parseSocketIp } from "../../core/go/ip.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
 import { unreachable } from "../../core/types/errors.ts";
-import { boolean, integer, listOf, oneOf, parseFields, type Rule, rule, string } from "../../core/types/rules.ts";
+import { boolean, integer, listOf, oneOf, parseFields, type Rule, rule, string } from "../../core/values/rules.ts";
 import { encodeRecordData, encodeTxt } from "./message.ts";
 import { isDomainName, splitName } from "./names.ts";
 import { addressRecord, type DnsRecord, recordTypes } from "./records.ts";

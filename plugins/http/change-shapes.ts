@@ -3,7 +3,7 @@ import type { Change, ChangeKind, RecordByChangeKind } from "../../core/catalog/
 import type { KvRecord, LeaderTime } from "../../core/catalog/model/records.ts";
 import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import { jsonString } from "../../core/go/json-write.ts";
-import { formatLocalTimestamp, utc } from "../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../core/values/time-zone.ts";
 import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";
 
 const writers: { readonly [Kind in ChangeKind]: (record: RecordByChangeKind[Kind]) => string } = {

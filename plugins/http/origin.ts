@@ -12,7 +12,7 @@
 import type { AgentConfig } from "../../core/config/config.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
-import { oneLine } from "../../core/types/one-line.ts";
+import { oneLine } from "../../core/values/one-line.ts";
 import { isReadMethod } from "./access.ts";
 import { textReply } from "./reply.ts";
 import type { HttpReply } from "./route.ts";

@@ -10,9 +10,9 @@ import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../core/api
 import type { BlockingOptions, CachedResult, Consistency, ReadMeta, SharedRead, StreamOptions } from "../../core/api/store.ts";
 import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.ts";
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces, jsonObjectPieces } from "../../core/go/json-write.ts";
+import { finish, type Steps } from "../../core/limits/steps.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Bytes } from "../../core/types/bytes.ts";
-import { finish, type Steps } from "../../core/types/steps.ts";
 import { cacheHeaders } from "./cache.ts";
 import type { SharedBody } from "./gzip.ts";
 import { largeReply } from "./large-reply.ts";

@@ -1,5 +1,5 @@
 import { createTelemetry } from "../../adapters/shared/telemetry/telemetry.ts";
-import type { TimeZone } from "../../core/types/time-zone.ts";
+import type { TimeZone } from "../../core/values/time-zone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 /** 2026-11-20T11:31:40.304Z */

@@ -7,6 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
+import { finish } from "../../core/limits/steps.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import type { Ack, Ping } from "../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../core/swim/packets.ts";
@@ -14,7 +15,6 @@ import { encodeStream, readStream, type StreamMessage } from "../../core/swim/st
 import { encodeMessage } from "../../core/swim/wire.ts";
 import { type Bytes, concat, fromBase64, toBase64 } from "../../core/types/bytes.ts";
 import { messageOf } from "../../core/types/errors.ts";
-import { finish } from "../../core/types/steps.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { temporaryFolder } from "../support/program.ts";

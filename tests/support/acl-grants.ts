@@ -4,7 +4,7 @@ import type { Caller } from "../../core/acl/acl.ts";
 import { compileAuthorizer } from "../../core/acl/compile.ts";
 import { tokenRulesInDatacenter } from "../../core/acl/grants.ts";
 import type { TokenWithRolesAndPolicies, UnindexedAclRecord } from "../../core/catalog/model/acl-records.ts";
-import { finish } from "../../core/types/steps.ts";
+import { finish } from "../../core/limits/steps.ts";
 import { linksTo, tokenOf } from "./acl-records.ts";
 
 const indexes = { createIndex: 1, modifyIndex: 1 };

@@ -1,5 +1,5 @@
 /** Adds `fetch` and the registration of servers to the client. */
-import { defined, listOf, nonEmpty, optionsOf, type Rules, rule, timeLimit } from "../../../core/types/rules.ts";
+import { defined, listOf, nonEmpty, optionsOf, type Rules, rule, timeLimit } from "../../../core/values/rules.ts";
 import type { RegistrationOptions } from "../client.ts";
 import { createClientParts } from "../create.ts";
 import type { Platform } from "../platform.ts";

@@ -1,6 +1,6 @@
 /** Reads from the agent the discovery chain of a service, and the instances of a target. */
 import type { DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
-import { foldCase, sameName } from "../../../core/types/names.ts";
+import { foldCase, sameName } from "../../../core/values/names.ts";
 import { ConsulError } from "../errors.ts";
 import { pathTo, type Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";

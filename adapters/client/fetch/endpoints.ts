@@ -1,5 +1,5 @@
 /** `pickEndpoint` and `watchEndpoint`, for programs that make their own connections. */
-import { abortSignal, nonEmpty, oneOf, type Rules } from "../../../core/types/rules.ts";
+import { abortSignal, nonEmpty, oneOf, type Rules } from "../../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
 import { ConsulError } from "../errors.ts";
 import type { Transport } from "../transport.ts";

@@ -1,5 +1,5 @@
 /** The types of `proconsul/fetch`. */
-import type { Duration } from "../../../core/types/rules.ts";
+import type { Duration } from "../../../core/values/rules.ts";
 import type { Client, ClientOptions, Registration, RegistrationOptions, Watch } from "../client.ts";
 import type { Outcome } from "./balancer.ts";
 

@@ -2,7 +2,7 @@
 import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
 import type { Destination, DialTarget } from "../../../core/connect/mesh/targets.ts";
 import { formatAddress } from "../../../core/ports/mod.ts";
-import { boolean, nonEmpty, type Rules } from "../../../core/types/rules.ts";
+import { boolean, nonEmpty, type Rules } from "../../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
 import { ConsulError } from "../errors.ts";
 import { unlessAborted } from "../fetch/call.ts";

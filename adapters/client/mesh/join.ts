@@ -4,7 +4,7 @@ import { ConnectService, leafCertificateApiPath } from "../../../core/connect/me
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { nonEmpty, optionsOf, type Rules } from "../../../core/types/rules.ts";
+import { nonEmpty, optionsOf, type Rules } from "../../../core/values/rules.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
 import type { FullRuntime } from "../../node-api/runtime.ts";

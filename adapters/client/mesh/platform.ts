@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import dgram from "node:dgram";
 import os from "node:os";
-import { foldCase } from "../../../core/types/names.ts";
+import { foldCase } from "../../../core/values/names.ts";
 import { isGranted } from "../../node-api/system/permissions.ts";
 import type { BoundPort, Platform } from "../platform.ts";
 import { pause, waitAtMost } from "../waiting.ts";

@@ -4,7 +4,7 @@ import type { Address, HttpListener, HttpServeOptions } from "../../../core/port
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
 import { assert } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { callback, integer, nonEmpty, type Rules } from "../../../core/types/rules.ts";
+import { callback, integer, nonEmpty, type Rules } from "../../../core/values/rules.ts";
 import { parseArgument, parseOptions, pickOptions } from "../arguments.ts";
 import { registrationRules } from "../definition.ts";
 import { ConsulError } from "../errors.ts";

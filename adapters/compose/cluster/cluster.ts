@@ -7,7 +7,7 @@ import { parseArgument, parseOptions, parseSetting } from "../../../core/config/
 import type { Clock } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { integer, listOf, type Rules, rule } from "../../../core/types/rules.ts";
+import { integer, listOf, type Rules, rule } from "../../../core/values/rules.ts";
 import { memoryStorage } from "../../shared/storage/memory.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
 import { type Override, override, tokens } from "../tokens.ts";

@@ -83,7 +83,7 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
  *
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
  * between requests and the reading of an answer may take, and for the
- * connections of one client (http-connection/clients.ts). Memory is charged to the account of each
+ * connections of one client (connection/clients.ts). Memory is charged to the account of each
  * connection (core/limits/connection-budget.ts).
  */
 export function createHttpServer(

@@ -1,7 +1,7 @@
 import { parsePosixTzRule, readZoneFile } from "../../../core/codec/time-zone.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
-import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
+import { type TimeZone, utc } from "../../../core/values/time-zone.ts";
 import { PlatformTimer } from "../../shared/platform-timer.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, ifReadable } from "./permissions.ts";

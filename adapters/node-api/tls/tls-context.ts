@@ -1,7 +1,7 @@
 /** Keeps the contexts of TLS, because making one costs more than the handshake that needs it. */
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import type { TlsOptions } from "../../../core/ports/streams.ts";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 
 const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");

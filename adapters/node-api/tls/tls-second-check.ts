@@ -11,7 +11,7 @@ import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { LruCache } from "../../../core/limits/lru-cache.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { certificateValidityText, unknownAuthorityText } from "../system/go-errors.ts";
 import { chainOf, findTrustPath, peerCertificateOf } from "./peer-certificate.ts";

@@ -1,7 +1,7 @@
 /** `addAuditSink`: passes the agent's writes and denied requests to a plugin. */
 import { auditListeners } from "../../../core/plugin/plugin.ts";
 import type { AuditEvent } from "../../../core/types/audit.ts";
-import { callback } from "../../../core/types/rules.ts";
+import { callback } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 
 /** The sink outlasts the plugin's `stop`, because a leaving agent still serves requests. */

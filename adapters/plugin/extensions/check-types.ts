@@ -15,7 +15,7 @@ import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
-import { boolean, callback, nonEmpty, oneOf, parseFields, type Rules, rule } from "../../../core/types/rules.ts";
+import { boolean, callback, nonEmpty, oneOf, parseFields, type Rules, rule } from "../../../core/values/rules.ts";
 import { applySchema, type Schema, schemaRule } from "../support/schema.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";

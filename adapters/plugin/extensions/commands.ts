@@ -13,7 +13,7 @@ import {
   type Rules,
   rule,
   string,
-} from "../../../core/types/rules.ts";
+} from "../../../core/values/rules.ts";
 import type { Client } from "../../client/create.ts";
 
 /** A subcommand of `consul`. It runs in the process of the command line, and not in an agent. */

@@ -1,5 +1,5 @@
 /** `addDnsZone`: lets a plugin answer the DNS queries for a domain. */
-import { callback, nonEmpty, parseFields } from "../../../core/types/rules.ts";
+import { callback, nonEmpty, parseFields } from "../../../core/values/rules.ts";
 import { dnsZones, parseZoneDomain } from "../../../plugins/dns/extension.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";

@@ -1,7 +1,7 @@
 /** `on`: tells a plugin what happens in the agent and in its cluster. */
 import type { Member } from "../../../core/api/cluster.ts";
 import type { HookTypes } from "../../../core/plugin/hooks.ts";
-import { callback, oneOf } from "../../../core/types/rules.ts";
+import { callback, oneOf } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 
 /** The events of `PluginContext.on`, each with the value that its listeners receive. */

@@ -1,6 +1,6 @@
 /** `addMetricSink`: passes the agent's measurements to a plugin. */
 import { metricSinks } from "../../../core/plugin/plugin.ts";
-import { callback } from "../../../core/types/rules.ts";
+import { callback } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 
 /** One measurement of the agent that has passed the filters of the block `telemetry`. */

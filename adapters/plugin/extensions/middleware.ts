@@ -1,6 +1,6 @@
 /** `addMiddleware`: puts Hono middleware in front of the HTTP API. */
 import type { Context, MiddlewareHandler, Next } from "hono";
-import { callback, parseFields, type Rules, rule } from "../../../core/types/rules.ts";
+import { callback, parseFields, type Rules, rule } from "../../../core/values/rules.ts";
 import { httpMiddleware } from "../../../plugins/http/hono.ts";
 import { isResponse, notRunningResponse, requireValidResponse, responseForError } from "../support/responses.ts";
 import type { PluginScope } from "../support/scope.ts";

@@ -2,7 +2,7 @@
 import { aclResources, isNamedResource } from "../../../core/acl/authorizer.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { AgentError, messageOf } from "../../../core/types/errors.ts";
-import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/types/rules.ts";
+import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/values/rules.ts";
 import { bodyBytesMax, toWebRequest } from "../../../plugins/http/hono.ts";
 import { errorReply, HttpError } from "../../../plugins/http/reply.ts";
 import { anyCancel } from "../../../plugins/http/request.ts";

@@ -6,7 +6,7 @@ import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { callback } from "../../../core/types/rules.ts";
+import { callback } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 
 /**

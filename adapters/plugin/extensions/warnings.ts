@@ -1,6 +1,6 @@
 /** `warnings`: lets a plugin add its problems to the agent's list of warnings. */
-import { oneLine } from "../../../core/types/one-line.ts";
-import { type Duration, duration, nonEmpty, oneOf, parseFields, rule } from "../../../core/types/rules.ts";
+import { oneLine } from "../../../core/values/one-line.ts";
+import { type Duration, duration, nonEmpty, oneOf, parseFields, rule } from "../../../core/values/rules.ts";
 import type { WarningType } from "../../../core/warnings/warnings.ts";
 import type { PluginScope } from "../support/scope.ts";
 

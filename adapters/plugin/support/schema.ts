@@ -1,5 +1,5 @@
 /** Validates the settings of a plugin with the schema library that its author has chosen. */
-import { type Rule, rule } from "../../../core/types/rules.ts";
+import { type Rule, rule } from "../../../core/values/rules.ts";
 
 /**
  * Validates settings, and produces a value of the type `Output`. Use a schema of any library that

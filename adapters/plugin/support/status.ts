@@ -2,7 +2,7 @@
 import type { PluginState, PluginStatus } from "../../../core/api/plugins.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { AgentError, isError, messageOf } from "../../../core/types/errors.ts";
-import { oneLine } from "../../../core/types/one-line.ts";
+import { oneLine } from "../../../core/values/one-line.ts";
 import { ConsulError } from "../../client/errors.ts";
 
 const errorLengthMax = 1000;

@@ -1,7 +1,7 @@
 /**
  * A directory of plain files, as an operating system offers it. The log and the snapshots use only
- * this interface. So both run unchanged on a real disk (adapters/node-api/storage/directory.ts) and on a
- * simulated one (tests/simulator/directory.ts).
+ * this interface. So both run unchanged on a real disk (adapters/node-api/storage/directory.ts) and
+ * on a simulated one (tests/simulator/directory.ts).
  *
  * It promises what POSIX does, and no more. Every reader sees written data at once, but they
  * survive a power failure only after `OpenFile.sync`. A name that was created, changed or removed

@@ -1,7 +1,8 @@
 /**
  * The write-ahead log without its disk. It plans what must be done to which file, in which order,
- * and interprets the files when they are read again. It is pure: adapters/shared/storage/raft-store.ts
- * carries out the steps on a directory, and the simulator does so in virtual time.
+ * and interprets the files when they are read again. It is pure:
+ * adapters/shared/storage/raft-store.ts carries out the steps on a directory, and the simulator
+ * does so in virtual time.
  *
  *   0000000000000001.wal   full, never written again; deleted as a whole once a snapshot covers its entries
  *   0000000000000002.wal   the last one: a header, records, and zeros up to where the file was extended

@@ -1,6 +1,6 @@
 import type { LogLevel } from "../../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
-import { formatLocalTimestamp, type TimeZone } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, type TimeZone } from "../../../core/values/time-zone.ts";
 
 /** A log message before it is turned into a line. */
 export interface LogRecord {

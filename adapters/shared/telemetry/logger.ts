@@ -1,6 +1,6 @@
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Logger, LogLevel } from "../../../core/ports/telemetry.ts";
-import { utc } from "../../../core/types/time-zone.ts";
+import { utc } from "../../../core/values/time-zone.ts";
 import { jsonLine, type LogRecord, plainLine } from "./log-lines.ts";
 
 /** Receives one finished line, without a line break. Must not throw. */

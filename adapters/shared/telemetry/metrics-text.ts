@@ -1,7 +1,7 @@
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { MetricAggregate, MetricLabels } from "../../../core/ports/telemetry.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
-import { formatLocalTimestamp, type TimeZone, utc } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, type TimeZone, utc } from "../../../core/values/time-zone.ts";
 import type { MetricsReader } from "./metrics.ts";
 
 /**

@@ -7,9 +7,9 @@ import { permissionDeniedError } from "../../acl/denial.ts";
 import type { DenialLog } from "../../acl/denials.ts";
 import type { AclApi, AgentTokensApi } from "../../api/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { finish } from "../../limits/steps.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
-import { finish } from "../../types/steps.ts";
 import { type Resolver, secretOrAnonymous } from "./resolver.ts";
 import { isSameSecret } from "./secret-map.ts";
 

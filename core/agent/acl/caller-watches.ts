@@ -3,10 +3,10 @@
  * token share one check and one timer.
  */
 import type { Caller } from "../../acl/acl.ts";
+import type { Steps } from "../../limits/steps.ts";
 import { inTurns } from "../../limits/turns.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { Steps } from "../../types/steps.ts";
 
 /** Timers do not follow the wall clock, so a step past an expiry is noticed within this time. */
 const expiryWaitMax: Millis = 60_000;

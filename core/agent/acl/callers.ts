@@ -9,6 +9,7 @@ import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import { finish, type Steps } from "../../limits/steps.ts";
 import { SerialQueue } from "../../limits/turns.ts";
 import {
   aclIdentityCharacterCost,
@@ -18,7 +19,6 @@ import {
 } from "../../limits/work-limits.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
-import { finish, type Steps } from "../../types/steps.ts";
 
 const compiledMax = 4096;
 const compiledBytesPerCharacter = 8;

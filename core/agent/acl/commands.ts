@@ -17,7 +17,7 @@ import { validateRepeatedNames } from "../../catalog/model/validate-service.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
 import { AgentError, unreachable } from "../../types/errors.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;
 

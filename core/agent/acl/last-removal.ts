@@ -5,7 +5,7 @@ import type { AclVisibility } from "../../catalog/model/result-filter.ts";
 import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
 import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 import { requiredPermissions } from "./queries.ts";
 
 const kindsOf = {

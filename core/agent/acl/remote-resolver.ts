@@ -23,7 +23,7 @@ import type { Counter, Metrics } from "../../ports/telemetry.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, hasErrorCode, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import type { Resolver } from "./resolver.ts";

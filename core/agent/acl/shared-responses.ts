@@ -9,7 +9,7 @@ import type { ReadMeta, SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
-import { collectInSteps } from "../../types/steps.ts";
+import { collectInSteps } from "../../limits/steps.ts";
 
 /** Two evaluations of these lists hold the same objects. Other answers are made for each reader. */
 const sharedKinds: ReadonlySet<QueryKind> = new Set<QueryKind>([

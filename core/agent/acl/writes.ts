@@ -14,7 +14,7 @@ import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catal
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
 import { messageOf } from "../../types/errors.ts";
-import { withFields } from "../../types/extended.ts";
+import { withFields } from "../../values/extended.ts";
 import {
   mayWriteNodeAndService,
   permissionsForCommand,

@@ -1,7 +1,7 @@
 import type { CheckFields, NodeInfo } from "../../catalog/model/records.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { messageOf } from "../../types/errors.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 
 /** As in Consul, one failed call is tolerated, because each restart of a server causes one. */
 const forgivenFailuresMax = 1;

@@ -12,8 +12,8 @@ import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts"
 import { CancelSource } from "../../time/cancel-source.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
-import { NameMap, sameName } from "../../types/names.ts";
-import { deepEqual } from "../../types/same.ts";
+import { NameMap, sameName } from "../../values/names.ts";
+import { deepEqual } from "../../values/same.ts";
 import {
   type AliasInput,
   type AliasTarget,

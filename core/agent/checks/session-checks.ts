@@ -2,7 +2,7 @@
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarName } from "../../config/definitions/sidecar.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { NameMap } from "../../types/names.ts";
+import { NameMap } from "../../values/names.ts";
 import type { AliasInput } from "./alias.ts";
 
 /** The sessions of this agent's node. */

@@ -41,6 +41,7 @@ import {
 } from "../../endpoints/subscribe.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import type { Steps } from "../../limits/steps.ts";
 import { SharedTurns } from "../../limits/turns.ts";
 import { cacheKeyLengthMax } from "../../limits/work-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
@@ -51,7 +52,6 @@ import { copyOfText } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import type { Steps } from "../../types/steps.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";

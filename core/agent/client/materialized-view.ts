@@ -12,10 +12,10 @@ import { internCheckFields, internServiceFields } from "../../catalog/model/shar
 import { sizeOf } from "../../catalog/model/size.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { decodeRegistration, type SubscriptionEvents, type SubscriptionKey } from "../../endpoints/subscribe.ts";
+import type { Steps } from "../../limits/steps.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Steps } from "../../types/steps.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;

@@ -17,7 +17,7 @@ import { formatIp, parseIp } from "../../go/ip.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
-import { foldCase, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../values/names.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { standaloneMember } from "../members/tags.ts";

@@ -27,7 +27,7 @@ import type { LeaderRoutine } from "../../plugin/server.ts";
 import type { Alarms, Clock, Counter, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import { leadershipFailing } from "../../warnings/servers.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";

@@ -30,7 +30,7 @@ import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { foldCase, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../values/names.ts";
 import { memberNotReconciled } from "../../warnings/servers.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { Members } from "../members/members.ts";

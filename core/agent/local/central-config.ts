@@ -23,7 +23,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import { serviceDefaultsUnavailable } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { PersistedServiceDefaults } from "./file-formats.ts";

@@ -16,7 +16,7 @@ import { ipFamilyOf } from "../../go/ip.ts";
 import { omit } from "../../schema/table.ts";
 import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 
 /** The properties that a record takes from its definition. The token is not among them. */
 type SharedKey = Exclude<keyof ServiceFields, "service" | "ports">;

@@ -14,7 +14,7 @@ import type { LocalCheck, LocalService } from "../../api/local.ts";
 import type { CheckFields, ServiceFields } from "../../catalog/model/records.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { EpochMillis } from "../../types/ids.ts";
-import { NameMap } from "../../types/names.ts";
+import { NameMap } from "../../values/names.ts";
 
 /** See central-config.ts. */
 export interface ServiceDefaultsMerger {

@@ -29,7 +29,7 @@ import { withTimeout } from "../../time/with-timeout.ts";
 import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 import { rebootCleanupFailing } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 

@@ -37,7 +37,7 @@ import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
-import { NameMap, sameName } from "../../types/names.ts";
+import { NameMap, sameName } from "../../values/names.ts";
 import { checkCannotRun } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { ChecksDriver } from "../checks/driver.ts";

@@ -10,7 +10,7 @@
  */
 import type { LocalCheck } from "../../api/local.ts";
 import type { ServiceFields } from "../../catalog/model/records.ts";
-import { NameMap, sameName } from "../../types/names.ts";
+import { NameMap, sameName } from "../../values/names.ts";
 
 type Service = Pick<ServiceFields, "id" | "service">;
 type Check = Pick<LocalCheck["check"], "checkId" | "serviceId" | "serviceName">;

@@ -17,7 +17,7 @@ import { type Clock, formatAddress, type Logger, type Random, shuffle } from "..
 import { CancelSource } from "../../time/cancel-source.ts";
 import { messageOf, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 
 type PoolKind = "lan" | "wan";
 

@@ -17,7 +17,7 @@ import { type Address, formatAddress } from "../../ports/net.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AuditDetails, type AuditEvent, type AuditTarget, type AuditToken } from "../../types/audit.ts";
 import type { Millis } from "../../types/ids.ts";
-import { oneLine } from "../../types/one-line.ts";
+import { oneLine } from "../../values/one-line.ts";
 import { secretCharactersMax } from "../acl/secret-map.ts";
 import { RequestCounts } from "./counts.ts";
 import { CallerIdentities, type CallerIdentitiesOptions } from "./identities.ts";

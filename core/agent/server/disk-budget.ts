@@ -30,8 +30,8 @@ import { logSharesMax, type SmallDisk } from "../../raft/snapshots.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
-import { diskState } from "../../types/thresholds.ts";
 import { diskFull, diskLow } from "../../warnings/resources.ts";
+import { diskState } from "../../warnings/thresholds.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 

@@ -18,6 +18,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
+import type { Steps } from "../../limits/steps.ts";
 import { inTurns, Turns } from "../../limits/turns.ts";
 import { turnMax } from "../../limits/work-limits.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
@@ -25,7 +26,6 @@ import { delayedCancel } from "../../time/delayed-cancel.ts";
 import { type Cancel, cancelledError } from "../../types/cancel.ts";
 import { AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import type { Steps } from "../../types/steps.ts";
 
 /**
  * The maximum numbers of waiting jobs. Each one has somebody who waits for its answer. One change

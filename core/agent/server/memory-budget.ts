@@ -19,8 +19,8 @@ import type { Memory, MemorySizes } from "../../ports/memory.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
-import { memoryUsageThresholds } from "../../types/thresholds.ts";
 import { memoryFull, memoryLow } from "../../warnings/resources.ts";
+import { memoryUsageThresholds } from "../../warnings/thresholds.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 

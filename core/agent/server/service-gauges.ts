@@ -2,9 +2,9 @@
 import type { Catalog } from "../../catalog/catalog.ts";
 import { chooseFairly } from "../../catalog/health/fair-share.ts";
 import type { ServicesByState } from "../../catalog/health/health.ts";
+import { type Steps, visitAll } from "../../limits/steps.ts";
 import { inTurns } from "../../limits/turns.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
-import { type Steps, visitAll } from "../../types/steps.ts";
 
 /** For {@link chooseFairly}, in each of three groups of states. `health.services` counts all. */
 const slotsPerGroup = 1000;

@@ -7,8 +7,8 @@ import {
   intentionsKind,
 } from "../../connect/service-intentions.ts";
 import { filterBudget } from "../../limits/step-budget.ts";
+import { filterInSteps, type Steps } from "../../limits/steps.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filterInSteps, type Steps } from "../../types/steps.ts";
 import { compileConfigEntryFilter } from "../filter/entry-fields.ts";
 import type { ConfigEntryRecord, ConnectCommandOf } from "../model/connect-records.ts";
 import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type QueryOf, type QueryResults } from "../model/queries.ts";

@@ -2,7 +2,7 @@
 
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import type { CoordinateEntry } from "../model/queries.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";

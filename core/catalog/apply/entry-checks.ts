@@ -8,7 +8,7 @@ import { type IntentionsEntry, intentionsFromEntry, intentionsKind } from "../..
 import { goQuote } from "../../go/text.ts";
 import { chainRevalidationStepsMax } from "../../limits/work-limits.ts";
 import { AgentError } from "../../types/errors.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { entryFinder } from "../tables/entry-finder.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";

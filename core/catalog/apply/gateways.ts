@@ -12,11 +12,11 @@ import {
   gatewayServicesOfEntry,
   wildcard,
 } from "../../connect/gateways.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../limits/steps.ts";
 import { singleTurnGatewayLinksMax } from "../../limits/work-limits.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { listedSpelling, NameMap } from "../../types/names.ts";
-import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../types/steps.ts";
+import { listedSpelling, NameMap } from "../../values/names.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
 import { type DeferredEvaluation, nonZeroIndex, type Topic } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";

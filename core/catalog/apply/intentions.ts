@@ -25,7 +25,7 @@ import { goQuote } from "../../go/text.ts";
 import { intentionsPerDestinationMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { isZeroValue } from "../../types/json.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
 import type { ConnectCommandOf, IntentionRecord } from "../model/connect-records.ts";
 import { idKey } from "../model/uuid.ts";

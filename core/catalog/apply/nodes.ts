@@ -6,8 +6,8 @@
  * under the old name is then forgotten. A change of case is no new name.
  */
 import { goQuote } from "../../go/text.ts";
-import { withFields } from "../../types/extended.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { withFields } from "../../values/extended.ts";
 import { serfHealth } from "../model/check-ids.ts";
 import { CommandRejected, wrapRejection } from "../model/command-rejected.ts";
 import type { DeregisterCommand, RegisterCommand } from "../model/commands.ts";

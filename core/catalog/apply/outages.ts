@@ -3,8 +3,9 @@
  * otherwise look like health. An outage ends with a healthy instance, or when it is dismissed.
  * No other record depends on one, so servers that do not know outages can stay in the cluster.
  */
+
+import { finish } from "../../limits/steps.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { finish } from "../../types/steps.ts";
 import { chooseFairly } from "../health/fair-share.ts";
 import { checkState, instanceState } from "../health/health.ts";
 import { serfHealth } from "../model/check-ids.ts";

@@ -2,7 +2,7 @@
 import { goQuote } from "../../go/text.ts";
 import { preparedQueriesPerSessionMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
 import {
   type ConnectCommandOf,

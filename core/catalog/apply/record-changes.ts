@@ -2,7 +2,7 @@
 import { goQuote } from "../../go/text.ts";
 import { historyPrefixesMax, historyPrefixLengthMax, historyPrunedPerLogEntryMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { BarrierCommand } from "../model/commands.ts";

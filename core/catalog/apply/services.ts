@@ -2,7 +2,7 @@
 
 import { propertyNamesWhere } from "../../schema/table.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { sameName } from "../../types/names.ts";
+import { sameName } from "../../values/names.ts";
 import { CommandRejected, missingNodeMessage } from "../model/command-rejected.ts";
 import { sameService } from "../model/equal.ts";
 import { serviceFieldsShape } from "../model/record-tables.ts";

@@ -3,8 +3,9 @@
  * only its own. The catalog does not know who wrote a row. But the names of a token have a common
  * prefix, and those of a Kubernetes namespace a common suffix.
  */
-import { foldCase } from "../../types/names.ts";
-import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../types/steps.ts";
+
+import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../limits/steps.ts";
+import { foldCase } from "../../values/names.ts";
 
 interface Keyed {
   readonly name: string;

@@ -3,8 +3,8 @@
  * leader's gauges. It takes the JSON of the HTTP API, so that the first two also work with Consul.
  */
 import { parseDuration } from "../../go/duration.ts";
-import { foldCase, listedSpelling, sameName } from "../../types/names.ts";
-import { type Steps, visitAll } from "../../types/steps.ts";
+import { type Steps, visitAll } from "../../limits/steps.ts";
+import { foldCase, listedSpelling, sameName } from "../../values/names.ts";
 
 /** The state of a check, and of the instance or node that it belongs to. */
 export type CheckState = "crit" | "warn" | "starting" | "maint" | "ok";

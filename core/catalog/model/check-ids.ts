@@ -1,5 +1,5 @@
 /** The IDs of checks that agents make themselves. */
-import { foldCase, sameName } from "../../types/names.ts";
+import { foldCase, sameName } from "../../values/names.ts";
 import type { NewSession } from "./commands.ts";
 
 /** The leader keeps this check for each member of the gossip pool. */

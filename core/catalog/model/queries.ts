@@ -5,10 +5,10 @@
  * evaluation, and a simulation can record it. definitions.ts says how each one is evaluated.
  */
 
+import type { Steps } from "../../limits/steps.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { EpochMillis, LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
-import type { Steps } from "../../types/steps.ts";
 import type { AclQuery, AclQueryResults } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, KvHistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";

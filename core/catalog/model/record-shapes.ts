@@ -12,7 +12,7 @@ import type { Shapes } from "../../schema/table.ts";
 import { isRecord, isValid } from "../../schema/validate.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import { isUint64 } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import type { AclTable, PolicyOrRoleLink, RuleSources, TokenRecord, UnindexedAclRecord } from "./acl-records.ts";
 import type { CaFields, CaRoot } from "./ca-records.ts";
 import type { PreparedQuery } from "./connect-records.ts";

@@ -3,7 +3,7 @@
  * has its own copy of its node's name, of its status and so on. No value changes.
  */
 import { isZeroValue } from "../../types/json.ts";
-import { deepEqual } from "../../types/same.ts";
+import { deepEqual } from "../../values/same.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 
 type Unpublished<Row> = { -readonly [Field in keyof Row]: Row[Field] };

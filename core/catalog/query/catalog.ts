@@ -1,8 +1,8 @@
 /** Reads of nodes, of services by node or name, and of checks. */
 import { filterBudget } from "../../limits/step-budget.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../limits/steps.ts";
 import { compareAsUtf8 } from "../../types/bytes.ts";
-import { foldCase, listedSpelling } from "../../types/names.ts";
-import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../types/steps.ts";
+import { foldCase, listedSpelling } from "../../values/names.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";
 import { markMemoizable } from "../model/memoize-by-row.ts";

@@ -1,6 +1,6 @@
 /** Merges the central defaults into the proxies and gateways of an answer, if the query asks. */
 import { serviceConfigRequestOf, serviceDefaultsNameOf, withServiceConfig } from "../../connect/service-config.ts";
-import type { Steps } from "../../types/steps.ts";
+import type { Steps } from "../../limits/steps.ts";
 import { queryServiceConfig } from "../apply/config-entries.ts";
 import type { DeferredEvaluation, MergeDefaultsOption, QueryResults } from "../model/queries.ts";
 import type { ServiceInstance, ServiceRecord } from "../model/records.ts";

@@ -9,11 +9,11 @@
  * that far. A reader that is far behind gets a page at a time, which ends between two commands.
  */
 
+import { rowsBetweenPauses } from "../../limits/steps.ts";
 import { changesPageBytes, singleTurnBytesMax } from "../../limits/work-limits.ts";
 import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { foldCase } from "../../types/names.ts";
-import { rowsBetweenPauses } from "../../types/steps.ts";
+import { foldCase } from "../../values/names.ts";
 import {
   type Change,
   type ChangeSelection,

@@ -1,5 +1,5 @@
 /** The outages, and the catalog as the input of the rule that rates services. */
-import { type Steps, visitAll } from "../../types/steps.ts";
+import { type Steps, visitAll } from "../../limits/steps.ts";
 import { isCheckOk, rateServices, type ServicesByState } from "../health/health.ts";
 import { type Evaluation, nonZeroIndex, type OutageRecord } from "../model/queries.ts";
 import type { CheckRecord, LeaderTime } from "../model/records.ts";

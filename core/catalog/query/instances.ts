@@ -1,9 +1,9 @@
 /** Reads of the instances of a service, with or without the checks that apply to them. */
 
 import { filterBudget } from "../../limits/step-budget.ts";
+import { filterInSteps, type Steps, visitAll } from "../../limits/steps.ts";
 import { singleTurnRowsMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { filterInSteps, type Steps, visitAll } from "../../types/steps.ts";
 import { type GatewaysOfService, gatewayServices, gatewaysOf } from "../apply/gateways.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkServiceNodeFields, instanceFields } from "../filter/filter-fields.ts";

@@ -3,8 +3,8 @@
  */
 
 import { filterBudget } from "../../limits/step-budget.ts";
+import { filterInSteps, type Steps, sortInSteps } from "../../limits/steps.ts";
 import type { RecordShape } from "../../schema/table.ts";
-import { filterInSteps, type Steps, sortInSteps } from "../../types/steps.ts";
 import { distance } from "../apply/coordinates.ts";
 import { compileFilter } from "../filter/filter.ts";
 import type { FilterAndSortOptions } from "../model/queries.ts";

@@ -1,5 +1,5 @@
 /** Since when each check has had its status. The rows are those of the ordinary reads of health. */
-import { rowsBetweenPauses, type Steps } from "../../types/steps.ts";
+import { rowsBetweenPauses, type Steps } from "../../limits/steps.ts";
 import type { DeferredEvaluation, QueryOf, QueryResults } from "../model/queries.ts";
 import type { CheckRecord, CheckServiceNode } from "../model/records.ts";
 import type { ResultFilter } from "../model/result-filter.ts";

@@ -1,7 +1,8 @@
 /** The common parts of tables that have one topic for all their rows. */
+
+import { finish } from "../../limits/steps.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { deepEqual } from "../../types/same.ts";
-import { finish } from "../../types/steps.ts";
+import { deepEqual } from "../../values/same.ts";
 import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type Topic } from "../model/queries.ts";
 import type { Indexed } from "../model/records.ts";
 import type { Tables } from "./tables.ts";

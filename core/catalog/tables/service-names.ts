@@ -5,7 +5,7 @@
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { foldCase } from "../../types/names.ts";
+import { foldCase } from "../../values/names.ts";
 import type { ResultItemOf } from "../model/queries.ts";
 import type { ServiceRecord } from "../model/records.ts";
 

@@ -5,8 +5,8 @@
  */
 
 import { LruCache } from "../../limits/lru-cache.ts";
+import type { Steps } from "../../limits/steps.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import type { Steps } from "../../types/steps.ts";
 
 /** The watchers of a list are answered one after the other, so few lists are needed at a time. */
 const listsMax = 16;

@@ -6,7 +6,7 @@
  * finds them.
  */
 import { OrderedMap } from "../../structures/ordered-map.ts";
-import { foldCase } from "../../types/names.ts";
+import { foldCase } from "../../values/names.ts";
 import { sizeOf } from "../model/size.ts";
 import type { Journal } from "./journal.ts";
 

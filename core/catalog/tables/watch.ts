@@ -13,7 +13,7 @@
  * · after `unwatch` it never fires, and nothing refers to it any more.
  */
 
-import { foldCase } from "../../types/names.ts";
+import { foldCase } from "../../values/names.ts";
 import type { AclTable } from "../model/acl-records.ts";
 import type { Topic } from "../model/queries.ts";
 

@@ -8,7 +8,7 @@ import { text, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import { type ExactJson, isObject } from "../../../core/types/json.ts";
-import { joinKeyPath } from "../../../core/types/key-path.ts";
+import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";
 import { fieldsOf } from "../api/fields.ts";

@@ -8,7 +8,7 @@ import { fileText, utf8 } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 import { isObject } from "../../../core/types/json.ts";
-import { type TimeZone, utc } from "../../../core/types/time-zone.ts";
+import { type TimeZone, utc } from "../../../core/values/time-zone.ts";
 import { openApi } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 import {

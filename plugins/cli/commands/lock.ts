@@ -10,7 +10,7 @@ import { sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { joinKeyPath } from "../../../core/types/key-path.ts";
+import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { openApi } from "../api/api.ts";
 import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

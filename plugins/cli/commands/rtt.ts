@@ -3,7 +3,7 @@
 import { distance } from "../../../core/catalog/apply/coordinates.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import { sameName } from "../../../core/types/names.ts";
+import { sameName } from "../../../core/values/names.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { type Fields, fieldsOf, fieldText, recordListOf } from "../api/fields.ts";
 import { clientFlags } from "../client-flags.ts";

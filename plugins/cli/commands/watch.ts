@@ -12,7 +12,7 @@ import { utf8 } from "../../../core/types/bytes.ts";
 import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
-import { formatLocalTimestamp, utc } from "../../../core/types/time-zone.ts";
+import { formatLocalTimestamp, utc } from "../../../core/values/time-zone.ts";
 import { WatchParameters, type WatchQuery, type WatchUpdate, watchQuery, watchUpdates } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";
 import { childArgv, exitErrorOf } from "../child.ts";

@@ -1,7 +1,7 @@
 /** Finds the services that are down or degraded. */
 import { awaitsFirstResult, type NodeContents, rateServices, type ServicesByState } from "../../../core/catalog/health/health.ts";
-import { NameMap } from "../../../core/types/names.ts";
-import { finish } from "../../../core/types/steps.ts";
+import { finish } from "../../../core/limits/steps.ts";
+import { NameMap } from "../../../core/values/names.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
 import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 

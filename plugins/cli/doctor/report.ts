@@ -1,6 +1,6 @@
 /** The result of `consul doctor`, for people and as JSON. */
 import { messageOf } from "../../../core/types/errors.ts";
-import { oneLine } from "../../../core/types/one-line.ts";
+import { oneLine } from "../../../core/values/one-line.ts";
 
 interface Finding {
   /** The name of a check or the code of a warning, or "service", "token" or "api". */

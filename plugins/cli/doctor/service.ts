@@ -4,7 +4,7 @@ import { type CheckStatus, checkState, instanceState, serviceState } from "../..
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { messageOf } from "../../../core/types/errors.ts";
-import { NameMap, sameName } from "../../../core/types/names.ts";
+import { NameMap, sameName } from "../../../core/values/names.ts";
 import { registrationDenied } from "../../../core/warnings/network.ts";
 import type { MemberWarnings } from "../../ui/extension.ts";
 import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";

@@ -14,7 +14,7 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { messageOf } from "../../../core/types/errors.ts";
 import { isObject } from "../../../core/types/json.ts";
-import { joinKeyPath } from "../../../core/types/key-path.ts";
+import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { fieldsOf } from "../api/fields.ts";
 import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
 import {

@@ -9,7 +9,7 @@ import { apiHealthCheckShape } from "../../../core/catalog/model/record-variants
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { jsonWriter } from "../../../core/schema/write-json.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
-import { sameName } from "../../../core/types/names.ts";
+import { sameName } from "../../../core/values/names.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

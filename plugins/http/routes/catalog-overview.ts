@@ -1,9 +1,9 @@
 /** /v1/internal/ui/catalog-overview: how many nodes, instances and checks have each status. */
 import type { NodeInfo } from "../../../core/catalog/model/records.ts";
 import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/go/json-write.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../core/limits/steps.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { foldCase, listedSpelling } from "../../../core/types/names.ts";
-import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../core/types/steps.ts";
+import { foldCase, listedSpelling } from "../../../core/values/names.ts";
 
 type Tally = { Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;
 

@@ -4,8 +4,8 @@ import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { type JsonTextParts, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
+import type { Steps } from "../../../core/limits/steps.ts";
 import { emptyBytes } from "../../../core/types/bytes.ts";
-import type { Steps } from "../../../core/types/steps.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParametersRefusingNs } from "../query.ts";

@@ -2,10 +2,10 @@
 
 import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
 import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
+import { rowsBetweenPauses, sortInSteps } from "../../../core/limits/steps.ts";
 import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { foldCase, listedSpelling } from "../../../core/types/names.ts";
-import { rowsBetweenPauses, sortInSteps } from "../../../core/types/steps.ts";
+import { foldCase, listedSpelling } from "../../../core/values/names.ts";
 
 /** One service in the list of services. */
 export interface Summary {

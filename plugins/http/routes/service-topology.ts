@@ -17,8 +17,8 @@ import {
   sameEnds,
 } from "../../../core/connect/intentions.ts";
 import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/go/json-write.ts";
+import { rowsBetweenPauses, type Steps } from "../../../core/limits/steps.ts";
 import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
-import { rowsBetweenPauses, type Steps } from "../../../core/types/steps.ts";
 import { proxyDestinationName, summarizeServices, summaryFields } from "./service-summary.ts";
 
 interface TopologyInput {

@@ -4,7 +4,7 @@ import { createClient } from "../../../adapters/client/mesh/fetch.ts";
 import { connect, serve } from "../../../adapters/client/mesh/mesh.ts";
 import type { ConfigInput } from "../../../core/config/input.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
-import { duration } from "../../../core/types/rules.ts";
+import { duration } from "../../../core/values/rules.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitLimit } from "../../support/wait-limit.ts";

@@ -16,7 +16,7 @@ import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { entryKinds } from "../../../core/connect/entry-schema.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
 import { concat, utf8 } from "../../../core/types/bytes.ts";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import {
   checkJson,
   coordinateEntryJson,

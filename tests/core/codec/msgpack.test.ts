@@ -11,8 +11,8 @@ import {
   type Value,
 } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { bytesOf } from "../swim/support.ts";

@@ -1,6 +1,6 @@
 import { parsePosixTzRule, readZoneFile } from "../../../core/codec/time-zone.ts";
-import { calendarDate, dayNumber } from "../../../core/types/calendar.ts";
-import { formatLocalTimestamp, type TimeZone } from "../../../core/types/time-zone.ts";
+import { calendarDate, dayNumber } from "../../../core/values/calendar.ts";
+import { formatLocalTimestamp, type TimeZone } from "../../../core/values/time-zone.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

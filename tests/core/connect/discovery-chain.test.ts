@@ -17,7 +17,7 @@ import { decodeStruct } from "../../../core/connect/entry-decode.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";
 import { parseHcl } from "../../../core/hcl/hcl.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { runBlocks } from "../../support/script.ts";

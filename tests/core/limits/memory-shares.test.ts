@@ -1,6 +1,6 @@
 import { type MemoryPart, memoryRemedy, memoryShare, memoryShareBytes } from "../../../core/limits/memory-shares.ts";
 import type { MemorySizes } from "../../../core/ports/memory.ts";
-import { memoryUsageThresholds } from "../../../core/types/thresholds.ts";
+import { memoryUsageThresholds } from "../../../core/warnings/thresholds.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const mebibyte = 2 ** 20;

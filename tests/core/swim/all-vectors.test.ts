@@ -6,6 +6,7 @@
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, decodeFirst, type Encodable, encode, isMap, type Value, type ValueMap } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { encodeResponse, readRequest, readResponse } from "../../../core/rpc/codec.ts";
 import { decodeSerf, decodeState, decodeTags, encodeSerf, encodeState, encodeTags } from "../../../core/serf/wire.ts";
 import { type EncryptionContext, open as unseal } from "../../../core/swim/encryption.ts";
@@ -15,7 +16,6 @@ import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage, messageType } from "../../../core/swim/wire.ts";
 import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 

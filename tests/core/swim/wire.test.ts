@@ -1,11 +1,11 @@
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
 import { type Bytes, toHex } from "../../../core/types/bytes.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { countCopiedBytes } from "../../support/copies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fromLatin1, gossipCompound, gossipCompressed, oversizedGossipParts } from "../../support/hostile-messages.ts";

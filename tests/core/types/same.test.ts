@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -10,8 +10,8 @@ import type { CheckRecord, CheckServiceNode, NodeRecord, ServiceRecord } from ".
 import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const dnsDefaults: DnsConfig = {

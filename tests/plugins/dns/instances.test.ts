@@ -1,6 +1,6 @@
 import { markMemoizable } from "../../../core/catalog/model/memoize-by-row.ts";
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
-import { finish } from "../../../core/types/steps.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { buildAnswerPools, ServiceRecords } from "../../../plugins/dns/instances.ts";
 import { recordTypes } from "../../../plugins/dns/records.ts";
 import { settingsOf } from "../../../plugins/dns/settings.ts";

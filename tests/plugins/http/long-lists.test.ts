@@ -8,8 +8,8 @@ import {
   jsonObjectPieces,
   jsonString,
 } from "../../../core/go/json-write.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { concat, text } from "../../../core/types/bytes.ts";
-import { finish } from "../../../core/types/steps.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const write = (item: string): string => `{"Name":${jsonString(item)},"Tags":["a",[]],"Meta":{}}`;

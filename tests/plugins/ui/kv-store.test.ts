@@ -1,4 +1,4 @@
-import { finish } from "../../../core/types/steps.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { formatExportJson, parseExportJson } from "../../../plugins/ui/page/kv/store/export-file.ts";
 import { batchesOf, casOperation, neededWrites } from "../../../plugins/ui/page/kv/store/operations.ts";
 import { ancestorFolders, textOf, textToBase64, urlSafePrefix } from "../../../plugins/ui/page/kv/store/pairs.ts";

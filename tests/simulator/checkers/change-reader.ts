@@ -7,7 +7,7 @@ import { type Change, type Cursor, parseStartPosition } from "../../../core/cata
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
-import { deepEqual } from "../../../core/types/same.ts";
+import { deepEqual } from "../../../core/values/same.ts";
 import type { NaiveStore } from "./naive-store.ts";
 import { check } from "./violation.ts";
 

@@ -12,7 +12,7 @@ import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { healthQueryForSubscription, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
 import type { SharedTurns } from "../../../limits/turns.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { deepEqual } from "../../../types/same.ts";
+import { deepEqual } from "../../../values/same.ts";
 import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "./feed.ts";
 
 /** Names of an instance, and the index of the command that has touched it, if one has. */

@@ -20,11 +20,11 @@ import {
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
+import { type Steps, visitAll } from "../../../limits/steps.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
 import { AgentError, rejected } from "../../../types/errors.ts";
 import type { LogIndex } from "../../../types/ids.ts";
-import { type Steps, visitAll } from "../../../types/steps.ts";
 import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";
 import { highestIndexOf, type InstanceChange } from "./feed.ts";
 import { batchesOf, type ProgressSinceSnapshot } from "./subscriber.ts";

@@ -1,4 +1,4 @@
-import type { Steps } from "../../../../core/types/steps.ts";
+import type { Steps } from "../../../../core/limits/steps.ts";
 
 const [quote, backslash, openBrace, closeBrace] = [0x22, 0x5c, 0x7b, 0x7d];
 

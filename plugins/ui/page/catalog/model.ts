@@ -9,8 +9,8 @@ import {
   rateInstances,
   serviceState,
 } from "../../../../core/catalog/health/health.ts";
-import { foldCase, listedSpelling } from "../../../../core/types/names.ts";
-import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/types/steps.ts";
+import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../../core/limits/steps.ts";
+import { foldCase, listedSpelling } from "../../../../core/values/names.ts";
 import type { Health } from "../parts/parts.ts";
 
 export interface Check extends CheckStatus {

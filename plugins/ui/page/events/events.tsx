@@ -4,7 +4,7 @@
  *   /v1/changes, or useObserved ──► event-groups.ts ──► bars.tsx, feed.tsx ──► line.tsx
  */
 import { useMemo, useRef, useState } from "preact/hooks";
-import { sameName } from "../../../../core/types/names.ts";
+import { sameName } from "../../../../core/values/names.ts";
 import { apiExtensionSupport } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { download } from "../base/download.ts";

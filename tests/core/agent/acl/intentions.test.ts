@@ -5,7 +5,7 @@ import { decode, encode } from "../../../../core/codec/msgpack.ts";
 import { createIntentionEnd, findDecidingIntention } from "../../../../core/connect/intentions.ts";
 import { decodeIntention, encodeIntention } from "../../../../core/endpoints/wire/intention.ts";
 import { intentionsPerDestinationMax } from "../../../../core/limits/work-limits.ts";
-import { deepEqual } from "../../../../core/types/same.ts";
+import { deepEqual } from "../../../../core/values/same.ts";
 import { intentionReplicationSpec } from "../../../../plugins/connect/config-entries.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { putIntention } from "../../../support/routing-records.ts";

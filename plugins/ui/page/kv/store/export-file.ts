@@ -1,6 +1,6 @@
 /** The file format of `consul kv export` and `consul kv import`. */
 import { fromBase64, toBase64 } from "../../../../../core/types/bytes.ts";
-import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/types/kv-flags.ts";
+import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/values/kv-flags.ts";
 import type { Pair } from "./pairs.ts";
 
 export function formatExportJson(pairs: readonly Pair[]): string {

@@ -2,8 +2,8 @@
 import { parseEvents, YAMLException } from "js-yaml";
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { parseHclFile } from "../../../../../core/hcl/parser.ts";
+import { finish } from "../../../../../core/limits/steps.ts";
 import { messageOf } from "../../../../../core/types/errors.ts";
-import { finish } from "../../../../../core/types/steps.ts";
 import type { Format } from "./text.ts";
 
 /** Lines and columns count from 1. */

@@ -1,5 +1,5 @@
 /** The thresholds of warnings, which several parts of the agent share. */
-import type { Millis } from "./ids.ts";
+import type { Millis } from "../types/ids.ts";
 
 /** A server warns from the first share of its limit on, and refuses writes from the second. */
 export const memoryUsageThresholds = { warning: 0.7, full: 0.85 } as const;

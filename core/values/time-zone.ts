@@ -1,5 +1,5 @@
+import type { EpochMillis } from "../types/ids.ts";
 import { calendarDate } from "./calendar.ts";
-import type { EpochMillis } from "./ids.ts";
 
 /**
  * The difference between a place's local time and UTC, which changes with the seasons and with

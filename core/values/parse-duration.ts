@@ -1,5 +1,5 @@
 /** It is below core/go, which exports it, because the rules for arguments need it too. */
-import type { Millis } from "./ids.ts";
+import type { Millis } from "../types/ids.ts";
 
 const nanosecondsOf: ReadonlyMap<string, number> = new Map([
   ["ns", 1],
