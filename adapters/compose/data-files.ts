@@ -55,7 +55,8 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       const self = isGranted({ name: "sys", kind: "uid" }) ? process.getuid?.() : undefined;
       if (self === undefined) return false;
       // Another user's link to a file of root's must not pass as root's own.
-      const [name, target] = [await fs().promises.lstat(path), await fs().promises.stat(path)];
+      const name = await fs().promises.lstat(path);
+      const target = await fs().promises.stat(path);
       return target.uid !== self || (name.uid !== self && name.uid !== 0);
     },
 

@@ -47,7 +47,8 @@ export function* encodeUnlessLarge<Item, Result>(
   encode: (items: Iterable<Item | undefined>, out: Bytes[]) => Steps<Result>,
 ): Steps<Result | undefined> {
   const out: Bytes[] = [];
-  let [bytes, counted] = [0, 0];
+  let bytes = 0;
+  let counted = 0;
   function* wanted(): Generator<Item | undefined> {
     for (const item of items) {
       for (; counted < out.length; counted++) bytes += (out[counted] as Bytes).length;

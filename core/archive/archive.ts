@@ -112,7 +112,8 @@ export class Archiver {
       if (!stale) await store.read<"kvGet">({ kind: "kvGet", key: "" }, { consistency: "consistent" });
       // There is no `await` between the two snapshots, so they hold the same state and produce the
       // same bytes.
-      const [index, logIndex] = [catalog.lastIndex, raft.appliedIndex];
+      const index = catalog.lastIndex;
+      const logIndex = raft.appliedIndex;
       if (stale && catalog.isNew) throw new AgentError("storage-failed", { message: nothingToSave });
       taken.push(catalog.snapshot("operator"));
       taken.push(catalog.snapshot("operator"));

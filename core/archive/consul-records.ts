@@ -136,7 +136,8 @@ const tableTopics: ReadonlyMap<string, Topic> = new Map([
   ["acl-token-bootstrap", topics.aclBootstrap],
 ]);
 const tableKeys: ReadonlyMap<Topic, string> = new Map([...tableTopics].map(([key, topic]) => [topic, key]));
-const [serviceKey, serviceTopic] = ["service.", topics.service("")];
+const serviceKey = "service.";
+const serviceTopic = topics.service("");
 /** Since 1.13, the key of an index names the peer of its rows. These two mean the own cluster. */
 const localPeer = /^peer\.(?:~|internal):/;
 

@@ -311,7 +311,8 @@ const invalidChecksum = "gzip: invalid checksum";
  * Throws `rejected` if the first bytes are not those of a gzip file, and whatever `file` throws.
  */
 export async function* decompressArchive(file: ByteContent, gunzip: Compression["gunzip"]): AsyncGenerator<Bytes> {
-  let [head, tail] = [emptyBytes, emptyBytes];
+  let head = emptyBytes;
+  let tail = emptyBytes;
   /** An error of the file's source or header, which the platform must not word. */
   let failure: { readonly error: unknown } | undefined;
   async function* checked(): AsyncGenerator<Bytes> {

@@ -144,7 +144,8 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
     }
     if (type !== recordType.index) return true;
     const fields = new Fields(value);
-    const [key, index] = [fields.text("Key"), fields.unsigned("Value")];
+    const key = fields.text("Key");
+    const index = fields.unsigned("Value");
     // The index of a key list also covers deletions, which tombstones record.
     if (key === "kvs" || key === "tombstones") kvIndex = Math.max(kvIndex, index);
     const topic = topicOfIndexKey(key);
@@ -291,7 +292,8 @@ function aclRows(table: AclTable, fields: Fields): TranslatedRecord {
 
 /** A registration is a node, one of its services, or one of its checks. */
 function registrationRows(fields: Fields): TranslatedRecord {
-  const [service, check] = [optionalStructField(fields, "Service"), optionalStructField(fields, "Check")];
+  const service = optionalStructField(fields, "Service");
+  const check = optionalStructField(fields, "Check");
   if ([fields, service, check].some((part) => part !== undefined && part.text("PeerName") !== ""))
     return { lost: "nodes, services and checks imported from peers" };
   if (service !== undefined) {

@@ -101,7 +101,8 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
       return onNode(canonicalNames.of(service.node), { Service: { ...encodeService(service), ...proxy } });
     },
     checks(check: CheckRecord) {
-      const [node, serviceId] = [canonicalNames.of(check.node), canonicalNames.of(check.node, check.serviceId)];
+      const node = canonicalNames.of(check.node);
+      const serviceId = canonicalNames.of(check.node, check.serviceId);
       // An empty definition would be half of the record.
       const definition = isZeroValue(check.definition) && { Definition: null };
       return onNode(node, {

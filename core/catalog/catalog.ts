@@ -89,7 +89,8 @@ const snapshotsMax = 8;
 const sweptPerCommand = 1000;
 
 /** Estimates of the memory that the indexes of the tables take. */
-const [indexBytesOfRow, indexBytesOfKey] = [320, 96];
+const indexBytesOfRow = 320;
+const indexBytesOfKey = 96;
 
 const done: CommandResult = { kind: "done" };
 const applied: CommandResult = { kind: "conditional", isApplied: true };

@@ -65,7 +65,8 @@ export function* lzwDecodeInSteps(
   charge: (length: number) => void = () => {},
 ): Steps<Bytes | undefined> {
   const out = new Output(Math.min(bytesMax, Math.max(64, packed.length * 4)), bytesMax);
-  let [charged, pauseAt] = [0, decodedBetweenPauses];
+  let charged = 0;
+  let pauseAt = decodedBetweenPauses;
   // Each code takes more than a byte and assigns at most one other, so a packet needs few entries.
   const starts = new Uint32Array(Math.min(codesMax, endCode + 1 + packed.length));
   const lengths = new Uint32Array(starts.length);

@@ -103,7 +103,8 @@ export function parsePosixTzRule(written: string): TimeZone | undefined {
   if (standard === undefined) return undefined;
   if (summerName === undefined) return { at: () => standard };
   const summer = summerWest === undefined ? { seconds: standard.seconds + 3600 } : offsetOf(summerName, summerWest);
-  const [begins, ends] = [changeRule(begin), changeRule(end)];
+  const begins = changeRule(begin);
+  const ends = changeRule(end);
   if (summer === undefined || begins === undefined || ends === undefined) return undefined;
   const summerTime = { seconds: summer.seconds, name: bare(summerName) };
   return {

@@ -33,7 +33,8 @@ export interface ValueLimits extends DecodeLimits {
 /** A buffer grows by doubling, and decoding copies the texts in it. */
 const bufferCopies = 2;
 /** The memory of a decoded value, and that of a map or a list. Each may arrive as one byte. */
-const [decodedValueBytes, decodedContainerBytes] = [80, 512];
+const decodedValueBytes = 80;
+const decodedContainerBytes = 512;
 /** So much is decoded in less than a millisecond. */
 const decodedAtOnceBytesMax = 1024 * 1024;
 
@@ -247,7 +248,8 @@ export class ValueReader {
    * it is empty: the next value may take long to arrive, and there may be thousands of streams.
    */
   #cut(length: number): Bytes {
-    const [start, end] = [this.#start, this.#start + length];
+    const start = this.#start;
+    const end = this.#start + length;
     const isLarge = 2 * length >= this.#buffer.buffer.byteLength;
     const part = isLarge ? this.#buffer.subarray(start, end) : this.#buffer.slice(start, end);
     this.#start = end;

@@ -21,7 +21,8 @@ export function buildHistoryRetention(values: Values, isDevMode: boolean): Reten
 function prefixesOf(values: Values): Retention["prefixes"] {
   const limits = new Map<string, number>();
   for (const element of values.elements("kv_history.prefixes")) {
-    const [prefix, versionsMax] = [element.get("prefix"), element.get("max_versions")];
+    const prefix = element.get("prefix");
+    const versionsMax = element.get("max_versions");
     if (typeof prefix !== "string" || typeof versionsMax !== "number")
       throw configError(
         'Each of kv_history.prefixes needs a prefix and max_versions, such as { prefix = "locks/", max_versions = 0 }',

@@ -65,7 +65,8 @@ class Compiler {
       throw this.#error(`uses a protocol ${goQuote(this.#protocol)} that does not permit advanced routing or splitting behavior`);
     const protocol = this.#overridden("OverrideProtocol", this.#protocol, overrides.OverrideProtocol);
     const effective = Object.fromEntries([...this.#effective].map((name) => [name, overrides[name]]));
-    const [global, own] = [this.#find("proxy-defaults", "global"), this.#find("service-defaults", service)];
+    const global = this.#find("proxy-defaults", "global");
+    const own = this.#find("service-defaults", service);
     const first = this.#nodes.get(start);
     const isDefault = first?.Type === "resolver" && first.Resolver.Default && this.#targets.get(first.Name)?.Service === service;
     return {

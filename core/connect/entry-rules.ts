@@ -371,7 +371,8 @@ function* validateListener(
   if (Protocol === "tcp" && Services.length > 1) yield "Multiple services per listener are only supported for L7 protocols";
   yield* validateTls(TLS);
   const sds = { ...ofGateway?.SDS, ...TLS?.SDS };
-  const [isRepeated, isNamedAgain] = [repeats(), repeats()];
+  const isRepeated = repeats();
+  const isNamedAgain = repeats();
   for (const { Name, Hosts, TLS: own, RequestHeaders = {}, ResponseHeaders = {} } of Services) {
     const { ClusterName, CertResource } = { ...sds, ...own?.SDS };
     if (!ClusterName !== !CertResource) yield "TLS.SDS needs both a ClusterName and a CertResource";

@@ -71,7 +71,8 @@ export function exactAndWildcardEnds(end: IntentionEnd): readonly IntentionEnd[]
 
 /** `matched` are the intentions that apply to one of the ends, in order of precedence. */
 export function findDecidingIntention(ends: IntentionEnds, matched: readonly Intention[]): Intention | undefined {
-  const [sources, destinations] = [exactAndWildcardEnds(ends.source), exactAndWildcardEnds(ends.destination)];
+  const sources = exactAndWildcardEnds(ends.source);
+  const destinations = exactAndWildcardEnds(ends.destination);
   return matched.find(
     (row) =>
       sources.some((end) => sameEnd("source", end, row.source)) &&

@@ -34,7 +34,8 @@ export interface ServiceConfigRequest {
 }
 
 export function resolveServiceConfig(request: ServiceConfigRequest, find: ConfigEntryLookup): ServiceConfig {
-  const [global, own] = [find("proxy-defaults", "global"), find("service-defaults", request.name)];
+  const global = find("proxy-defaults", "global");
+  const own = find("service-defaults", request.name);
   const config: ServiceConfig = withoutEmpty({
     ProxyConfig: {
       ...global?.Config,

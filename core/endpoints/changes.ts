@@ -166,7 +166,8 @@ function encodeChange(item: RetentionHorizon | Change): Struct {
 }
 
 function decodeChange(fields: Fields): RetentionHorizon | Change {
-  const [kind, time] = [fields.text("Kind"), fields.unsigned("Time")];
+  const kind = fields.text("Kind");
+  const time = fields.unsigned("Time");
   if (kind === "horizon") return { kind, time, ...(fields.has("Restores") && { restores: fields.list("Restores").map(Number) }) };
   if (!Object.hasOwn(codecs, kind)) throw rejected(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
   const [, decode] = codecs[kind as ChangeKind];

@@ -157,7 +157,8 @@ export const configEntries: ReadMethod<"configEntries"> = {
     if (typeof count !== "number") throw new Malformed("malformed config entry list: the count of entries is not a number");
     const entries: Encoded[] = [];
     for (let at = 0; at < count; at++) {
-      const [Kind, Entry] = [textOf(values.next(), "the kind"), values.next()];
+      const Kind = textOf(values.next(), "the kind");
+      const Entry = values.next();
       // Servers of Consul 1.8 ignore `Kinds`.
       if (entryKinds.includes(Kind)) entries.push(new Encoded([encode({ Kind, Entry })]));
       yield;

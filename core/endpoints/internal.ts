@@ -105,7 +105,8 @@ function* encodeLongNodeInfo({ node, services, checks }: NodeInfo): Steps<Struct
   };
 }
 
-const [encodeNodeHead, decodeNodeHead] = [wireWriter(nodeInfoNodeShape), wireReader(nodeInfoNodeShape)];
+const encodeNodeHead = wireWriter(nodeInfoNodeShape);
+const decodeNodeHead = wireReader(nodeInfoNodeShape);
 
 function decodeNodeInfo(fields: Fields): NodeInfo {
   const node = decodeNodeHead(fields);

@@ -52,7 +52,8 @@ export function otherCasesOf(code: number): number[] {
   // The dotless i has I as its upper case, but Unicode does not fold the two.
   if (code === 0x131) return [];
   const character = String.fromCodePoint(code);
-  const [lower, upper] = [character.toLowerCase(), character.toUpperCase()];
+  const lower = character.toLowerCase();
+  const upper = character.toUpperCase();
   const codes: number[] = [];
   for (const other of [lower, upper, lower.toUpperCase(), upper.toLowerCase()]) {
     const otherCode = other.codePointAt(0) as number;

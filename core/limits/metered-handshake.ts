@@ -24,7 +24,8 @@ export async function meteredHandshake<Result>(
   handshake: (stream: ByteStream) => Promise<Result>,
 ): Promise<Result> {
   if (charge.isWaived) return handshake(stream);
-  let [isOver, bytesLeft] = [false, handshakeBytesMax];
+  let isOver = false;
+  let bytesLeft = handshakeBytesMax;
   let held: Bytes | undefined;
   let end = (): void => {};
   const ended = new Promise<void>((resolve) => (end = resolve));

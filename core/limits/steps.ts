@@ -55,7 +55,8 @@ export function* sortInSteps<Item>(items: readonly Item[], compare: (left: Item,
   while (runs.length > 1) {
     const merged: Item[][] = [];
     for (let at = 0; at < runs.length; at += 2) {
-      const [left, right] = [runs[at] as Item[], runs[at + 1]];
+      const left = runs[at] as Item[];
+      const right = runs[at + 1];
       merged.push(right === undefined ? left : yield* merge(left, right, compare));
     }
     runs = merged;
@@ -69,7 +70,8 @@ function* merge<Item>(
   compare: (left: Item, right: Item) => number,
 ): Steps<Item[]> {
   const merged: Item[] = [];
-  let [fromLeft, fromRight] = [0, 0];
+  let fromLeft = 0;
+  let fromRight = 0;
   while (fromLeft < left.length || fromRight < right.length) {
     if (merged.length % mergedAtOnceMax === mergedAtOnceMax - 1) yield;
     const isLeft =

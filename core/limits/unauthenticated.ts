@@ -138,7 +138,8 @@ export class TimeBudget {
     let paid = isWaived ? 0 : estimate;
     if (paid > 0) await this.#reserve(source, paid);
     let measured: Millis | undefined;
-    let [added, isRefunded] = [0, false];
+    let added = 0;
+    let isRefunded = false;
     const settle = (cost: Millis): void => {
       this.#add(paid - cost);
       paid = cost;

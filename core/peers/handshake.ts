@@ -77,7 +77,8 @@ export function decodeHello(bytes: Bytes): Hello | undefined {
   const { version, datacenter, from, to, bootId, format, report } = value as Readonly<Record<string, unknown>>;
   const versionNumber = asNonNegativeInteger(version);
   if (versionNumber === undefined || !isText(datacenter) || !isText(from) || !isText(to) || !isText(bootId)) return undefined;
-  const [formatNumber, status] = [asNonNegativeInteger(format), reportOf(report)];
+  const formatNumber = asNonNegativeInteger(format);
+  const status = reportOf(report);
   if (formatNumber === undefined || status === undefined) return undefined;
   return { version: versionNumber, datacenter, from, to, bootId, format: formatNumber, report: status };
 }
@@ -95,7 +96,8 @@ function reportOf(value: unknown): ServerSelfReport | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const fields = value as Readonly<Record<string, unknown>>;
   const { name, address, isLoaded, isLeaving } = fields;
-  const [lastIndex, keptIndex] = [asNonNegativeInteger(fields["lastIndex"]), asNonNegativeInteger(fields["keptIndex"])];
+  const lastIndex = asNonNegativeInteger(fields["lastIndex"]);
+  const keptIndex = asNonNegativeInteger(fields["keptIndex"]);
   if (typeof name !== "string" || !isText(address) || lastIndex === undefined || keptIndex === undefined) return undefined;
   return {
     name,

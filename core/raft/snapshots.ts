@@ -202,7 +202,8 @@ export const logSharesMax = 5;
 /** The most that a store adds to an entry, which is when each write has only one. */
 export const entryOverheadBytes = 96;
 /** A snapshot is renewed if it exceeds the state by this share of it, and by this many bytes. */
-const [shrunkShare, shrunkBytesMin] = [1 / 4, 512 * 1024];
+const shrunkShare = 1 / 4;
+const shrunkBytesMin = 512 * 1024;
 
 export interface SmallDisk {
   readonly logShareBytes: number;

@@ -103,7 +103,8 @@ export async function readResponse<Body = never>(
   const header = await reader.value(headerBytesMax);
   if (header === undefined) return undefined;
   const fields = new Fields(header);
-  const [sequence, error] = [fields.uint64("Seq"), fields.text("Error")];
+  const sequence = fields.uint64("Seq");
+  const error = fields.text("Error");
   return { sequence, error, body: await (error === "" ? readBody : readDecodedBody)(reader) };
 }
 

@@ -37,7 +37,8 @@ export function recordReader<Row, Source>(
  */
 export function jsonReader<Row>(struct: RecordShape<Row>): (json: object) => Row {
   return recordReader(struct, (shape, name) => {
-    const [read, alias] = [valueReader(shape), snakeCase(name)];
+    const read = valueReader(shape);
+    const alias = snakeCase(name);
     return (json: object) => {
       const value = (json as JsonObject)[name] ?? null;
       return read(value || ((json as JsonObject)[alias] ?? value));

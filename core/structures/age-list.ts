@@ -4,7 +4,10 @@
  */
 
 /** The fields of a slot. Slot 0 closes the ring, and the number `id` has slot `id + 1`. */
-const [older, newer, weighs, slotLength] = [0, 1, 2, 3];
+const older = 0;
+const newer = 1;
+const weighs = 2;
+const slotLength = 3;
 
 export class WeightedIdQueue {
   #slots = new Uint32Array(4 * slotLength);

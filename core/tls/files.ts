@@ -72,7 +72,8 @@ export async function loadFiles(runtime: Ports, config: TlsConfig, agent: Uses):
 /** Throws `config-invalid` if an expired certificate would replace one that peers still accept. */
 export function rejectExpiredReplacement(next: LoadedTlsConfig, current: LoadedTlsConfig, now: EpochMillis): void {
   for (const protocol of ["rpc", "https"] as const) {
-    const [before, after] = [current[protocol].identity, next[protocol].identity];
+    const before = current[protocol].identity;
+    const after = next[protocol].identity;
     if (before !== undefined && after !== undefined && before.expiresAt > now && after.expiresAt <= now)
       throw configError(
         `A certificate in ${next.config[protocol].certFile} has expired, and the one in use has not. Make a new one`,

@@ -228,7 +228,8 @@ export class AgentTls {
   #change(change: Partial<PolicySources>): void {
     const sources = { ...this.#sources, ...change };
     if (deepEqual(sources, this.#sources)) return;
-    const [before, after] = [this.#policy, policyOf(sources)];
+    const before = this.#policy;
+    const after = policyOf(sources);
     this.#sources = sources;
     this.#policy = after;
     if (!deepEqual(before.dialing, after.dialing) || before.verifyServerHostname !== after.verifyServerHostname) this.#edition++;

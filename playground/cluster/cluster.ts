@@ -213,10 +213,12 @@ export class Cluster {
   }
 
   #publish(): void {
-    const [before, now] = [this.agents.value, this.#agents.map(statusOf)];
+    const before = this.agents.value;
+    const now = this.#agents.map(statusOf);
     if (JSON.stringify(now) === JSON.stringify(before)) return;
     this.agents.value = now;
-    const [former, leader] = [leaderAmong(before), leaderAmong(now)];
+    const former = leaderAmong(before);
+    const leader = leaderAmong(now);
     if (leader?.raft?.term === former?.raft?.term) return;
     this.onEvent(leader ? `${leader.name} is elected leader in term ${leader.raft?.term}.` : "No server is the leader.");
   }

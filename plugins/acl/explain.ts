@@ -179,7 +179,8 @@ function isAboutTree({ resource, action, name }: Permission): boolean {
 }
 
 function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">): boolean {
-  const [requested, ruled] = [normalizeResourceName(resource, name), normalizeResourceName(resource, rule.name)];
+  const requested = normalizeResourceName(resource, name);
+  const ruled = normalizeResourceName(resource, rule.name);
   return rule.resource === resource && (rule.isPrefix ? requested.startsWith(ruled) : requested === ruled);
 }
 

@@ -12,7 +12,9 @@ const depthMax = 100;
 /** Throws a RangeError that names a passed limit, and another error if the text is no JSON. */
 export function* parseLongJson(bytes: Bytes): Steps<Json> {
   const parser = new JSONParser({ paths: ["$"] });
-  let [tokens, tokenBytes, depth] = [0, 0, 0];
+  let tokens = 0;
+  let tokenBytes = 0;
+  let depth = 0;
   let whole: Json | undefined;
   parser.onToken = ({ token }) => {
     tokens++;

@@ -152,7 +152,8 @@ async function exchange({ runtime, signal }: FetchContext, request: ProviderRequ
 }
 
 function redirected(request: ProviderRequest, location: string): ProviderRequest {
-  const [from, to] = [new URL(request.url), resolved(request, location)];
+  const from = new URL(request.url);
+  const to = resolved(request, location);
   if (to.origin === from.origin) return { ...request, url: to.href };
   if (from.protocol === "https:" && to.protocol !== "https:")
     throw badResponseError(request, "the response redirects to an address without TLS");

@@ -72,7 +72,8 @@ export class LeafRenewer {
     try {
       const leaf = await sign();
       warnings?.clear(leafRenewalFailing, leaf.uri);
-      const [signedAt, delay] = [clock.monotonic(), renewalDelay(leaf, random)];
+      const signedAt = clock.monotonic();
+      const delay = renewalDelay(leaf, random);
       this.#held = { leaf, rootId, signedAt, renewAt: signedAt + delay, renewAtWall: clock.wall() + delay, isSuperseded: false };
       return this.#held;
     } catch (error) {

@@ -179,7 +179,8 @@ function parseQualifiers(labels: readonly string[]): typeof unqualified | undefi
   if (labels.length === 1) return { datacenter: labels[0] as string, port: "" };
   let { datacenter, port } = unqualified;
   for (let at = 0; at < labels.length; at += 2) {
-    const [name, kind] = [labels[at] as string, labels[at + 1]];
+    const name = labels[at] as string;
+    const kind = labels[at + 1];
     if (kind === "dc" && datacenter === "") datacenter = name;
     else if (kind === "port" && port === "") port = name;
     else if ((kind !== "ns" && kind !== "ap") || name !== "default") return undefined;

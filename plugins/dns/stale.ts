@@ -72,7 +72,8 @@ export class LocallyKnownFailures {
     const healthyHere = failing.has("") ? [] : [...local.services.keys()].filter((id) => !failing.has(id));
     if (deepEqual(this.#known, { failedNodes, healthyHere })) return this.#isUp;
     this.#known = { failedNodes, healthyHere };
-    const [failed, healthy] = [new Set(failedNodes), new Set(healthyHere)];
+    const failed = new Set(failedNodes);
+    const healthy = new Set(healthyHere);
     this.#isUp = ({ node, service }) =>
       node.node === config.nodeName ? healthy.has(service.id) : !failed.has(foldCase(node.node));
     return this.#isUp;

@@ -80,7 +80,9 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
   return async (call) => {
     const request = decodeMessage(subscribeRequest, call.request);
     const subject = subjectOf(request);
-    const [datacenter, token, index] = [request.text("Datacenter"), request.text("Token"), request.uint64("Index")];
+    const datacenter = request.text("Datacenter");
+    const token = request.text("Token");
+    const index = request.uint64("Index");
     call.token = token;
     const writer = writerOf(call, index > 0);
     if (datacenter !== "" && datacenter !== own) {
@@ -144,7 +146,8 @@ function* framesOf(changes: readonly InstanceChange[], before: LogIndex, index: 
 }
 
 function subjectOf(request: Fields): SubscriptionKey {
-  const [requestedTopic, service] = [request.signed("Topic"), request.text("Key")];
+  const requestedTopic = request.signed("Topic");
+  const service = request.text("Key");
   const refuse = (message: string): AgentError => new AgentError("not-supported", { message });
   if (requestedTopic !== subscribeTopicCodes.health && requestedTopic !== subscribeTopicCodes.mesh)
     throw refuse(`Cannot subscribe to the topic ${requestedTopic}: this server has only 1 (health) and 2 (health in the mesh)`);

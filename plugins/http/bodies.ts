@@ -185,7 +185,8 @@ export function asStringMap(value: Decoded): StringMap | undefined {
   return asStruct(value) as StringMap | undefined;
 }
 
-const [readService, readLocality] = [jsonReader(serviceFieldsShape), jsonReader(localityShape)];
+const readService = jsonReader(serviceFieldsShape);
+const readLocality = jsonReader(localityShape);
 
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
 export function readServiceFields(given: DecodedFields): ServiceFields {

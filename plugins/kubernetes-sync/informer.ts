@@ -173,7 +173,8 @@ export class Informer<Item extends Cached> {
     const { namespace, name } = object.metadata;
     if (this.#watchOf(namespace) !== watch) return;
     const copy: Copy<Item> = this.#copies.get(namespace) ?? { byName: new Map(), byService: new Map(), size: 0 };
-    const [before, item] = [copy.byName.get(name), isDeleted ? undefined : read(object)];
+    const before = copy.byName.get(name);
+    const item = isDeleted ? undefined : read(object);
     if (before !== undefined) {
       copy.byName.delete(name);
       const siblings = copy.byService.get(before.serviceKey);

@@ -14,7 +14,8 @@ const annotationsLengthMax = 4096;
 /** So many characters count like a further Service. As short tags, they take 2 KB of memory. */
 const annotationsLengthPerEntry = 128;
 /** With the sync's own pairs, these two stay below the catalog's limit of 64. */
-const [metaPairsMax, portPairsMax] = [32, 16];
+const metaPairsMax = 32;
+const portPairsMax = 16;
 const podNamePattern = /^[a-z0-9.-]{1,253}$/;
 
 export interface ServiceObject extends KubernetesObject {

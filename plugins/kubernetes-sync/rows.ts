@@ -83,7 +83,8 @@ export function* desiredInstances(
         proxy: undefined,
         connectNative: false,
       };
-      const [one, other] = [{ service, isReady }, families[slice.family].get(id)];
+      const one = { service, isReady };
+      const other = families[slice.family].get(id);
       if (other === undefined || rankOf(one) > rankOf(other)) families[slice.family].set(id, one);
     }
   }

@@ -201,7 +201,8 @@ export class Sync {
     const names = new Set<string>();
     this.#names.clear();
     for (const row of node?.services ?? []) {
-      const [key, name] = [serviceKeyOf(row, settings.nodeName), foldCase(row.service)];
+      const key = serviceKeyOf(row, settings.nodeName);
+      const name = foldCase(row.service);
       yield;
       if (key === undefined) continue;
       names.add(name);
@@ -225,12 +226,15 @@ export class Sync {
 
   /** Undefined while the state of the Service is not known. */
   *#plan(key: string): Steps<Plan | undefined> {
-    const [found, ownSlices] = [this.#services.itemsOf(key), this.#slices.itemsOf(key)];
+    const found = this.#services.itemsOf(key);
+    const ownSlices = this.#slices.itemsOf(key);
     if (found === undefined || ownSlices === undefined) return undefined;
     const [service] = found;
     const wanted = service?.template;
 
-    const [held, names, refused] = [new Map<string, Instance>(), new Set<string>(), new Set<string>()];
+    const held = new Map<string, Instance>();
+    const names = new Set<string>();
+    const refused = new Set<string>();
     let error = service?.error;
     for (const name of new Set([...(this.#names.get(key) ?? []), ...(wanted ? [wanted.name] : [])])) {
       const { synced, registered } = yield* this.#readHolders(name);

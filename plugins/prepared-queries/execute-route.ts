@@ -105,7 +105,8 @@ export async function explain({ agent }: ApiContext, request: HttpRequest, { idO
 /** Throws `rejected`. */
 export function parseExecuteRequest(request: HttpRequest): ExecuteRequest {
   const { query, rest, from } = request;
-  const [limit, connect] = [atoi(query.get("limit") || "0"), parseBool(query.get("connect") || "false")];
+  const limit = atoi(query.get("limit") || "0");
+  const connect = parseBool(query.get("connect") || "false");
   if ("error" in limit) throw rejected(`Bad limit: ${limit.error}`);
   if ("error" in connect) throw rejected(`Error parsing 'connect' value: ${connect.error}`);
   // The header can be forged, but it decides nothing that `near` could not.

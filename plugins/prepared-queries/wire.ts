@@ -55,7 +55,8 @@ export function executionMethods(queries: ExecutionHandler, clock: Clock): reado
       };
     };
   const execute = handler((args, extent, options) => {
-    const [source, agent] = [args.fields("Source"), args.fields("Agent")];
+    const source = args.fields("Source");
+    const agent = args.fields("Agent");
     const execution = { ...extent, idOrName: args.text("QueryIDOrName"), near: source.text("Node"), sourceIp: source.text("Ip") };
     return queries.execute(execution, options, { nodeName: agent.text("Node"), datacenter: agent.text("Datacenter") });
   });

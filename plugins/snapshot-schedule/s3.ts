@@ -205,7 +205,8 @@ function parsePage(xml: Bytes): { keys: readonly string[]; next: string | undefi
 function parseXml(xml: Bytes, expectedRoot: keyof typeof responseNames): (name: string) => readonly string[] {
   const parser = new SaxesParser();
   const elements: { readonly name: string; readonly content: string }[] = [];
-  let [content, root] = ["", ""];
+  let content = "";
+  let root = "";
   parser.on("opentag", ({ name }) => {
     root ||= name;
     content = "";

@@ -181,7 +181,8 @@ export class Schedule {
   /** Makes an ID if this cluster has none, or shares it with a copy of its data directories. */
   async #clusterId(target: SnapshotTarget, names: readonly string[], cancel: AbortSignal): Promise<string> {
     const { runtime, logger, last } = this.#options;
-    const [known, success] = [await last.cluster(), await last.get()];
+    const known = await last.cluster();
+    const success = await last.get();
     if (known !== undefined) {
       const now = this.#nameAt(runtime.clock.wall(), known);
       const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);

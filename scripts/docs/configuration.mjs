@@ -84,7 +84,8 @@ export function configurationPage(tables) {
 }
 
 function allSections(tables) {
-  const [own, definitions] = [agentRows(tables), definitionRows(tables)];
+  const own = agentRows(tables);
+  const definitions = definitionRows(tables);
   const olderNames = new Map([...tables.renamedKeys].map(([later, older]) => [older, `Another name of ${code(later)}.`]));
   const described = (name, rows) =>
     readDescriptions(name, {

@@ -99,7 +99,8 @@ const isUnstable = (node) => node.jsDoc?.some((comment) => comment.getText().inc
 
 function withoutUnstableMembers(node) {
   const { text } = node.getSourceFile();
-  let [kept, from] = ["", node.getStart()];
+  let kept = "";
+  let from = node.getStart();
   const visit = (child) => {
     if (!isUnstable(child)) return void ts.forEachChild(child, visit);
     kept += text.slice(from, child.pos);

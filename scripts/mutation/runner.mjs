@@ -66,7 +66,8 @@ async function build(files) {
 /** Runs all tests without a mutant, and finds those that reach each mutant. */
 async function dryRun(files) {
   await build(files);
-  const [tests, perTest] = [[], {}];
+  const tests = [];
+  const perTest = {};
   await schedule(files, async (file) => {
     writeFileSync(logPathOf(file), "");
     const env = {

@@ -20,7 +20,8 @@ function isBuildStale() {
   // Deno's imitation of node:fs takes three times as long.
   const modified = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
   try {
-    const [built, now] = [modified("dist/.built"), Date.now()];
+    const built = modified("dist/.built");
+    const now = Date.now();
     // A file that is dated in the future would cause a build at every command.
     const isNewer = (time) => time > built && time <= now + 1;
     return fs.readFileSync(`${root}/dist/.built`, "utf8").split("\n").map(modified).some(isNewer);

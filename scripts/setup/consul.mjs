@@ -29,7 +29,8 @@ export async function printCommand(args) {
 
 async function commandFor(args) {
   const runtime = chosenRuntime();
-  const [program, launcher] = [await runtimePath(runtime), join(root, "dist/consul.cjs")];
+  const program = await runtimePath(runtime);
+  const launcher = join(root, "dist/consul.cjs");
   if (runtime === "node") {
     const { nodeFlags } = await import(pathToFileURL(join(root, "dist/node-flags.mjs")).href);
     return [program, ...nodeFlags(args), launcher];

@@ -7,7 +7,8 @@ import { findProgram, root, run } from "./process.mjs";
 /** Installs the packages that scripts/toolchain/NAME pins. Resolves with their project's folder. */
 export async function installTool(name) {
   const [pinned, home] = ["scripts/toolchain", ".toolchain"].map((folder) => join(root, folder, name));
-  const [lock, stamp] = [join(pinned, "package-lock.json"), join(home, ".installed")];
+  const lock = join(pinned, "package-lock.json");
+  const stamp = join(home, ".installed");
   const isInstalled = () => existsSync(stamp) && readFileSync(stamp).equals(readFileSync(lock));
   if (isInstalled()) return home;
   return withLock(`tool-${name}`, () => {

@@ -8,7 +8,8 @@ function chat(seed: number, faults: { loss: number; duplication: number }): Prom
   const world = new World(seed);
   Object.assign(world.network.faults, faults);
   const received: string[] = [];
-  const [a, b] = [world.host("a"), world.host("b", { clockRate: 1.1 })];
+  const a = world.host("a");
+  const b = world.host("b", { clockRate: 1.1 });
   const at = (host: { address: string }) => ({ host: host.address, port: 7 });
   const log = (who: string) => (packet: { payload: Uint8Array; receivedAt: number }) =>
     received.push(`${who} ${packet.receivedAt} ${text(packet.payload)}`);
@@ -58,7 +59,8 @@ describe("the simulated world", () => {
   it("a simulated process crash resets connections at once, a power failure only after the restart", async () => {
     for (const how of ["process", "power"] as const) {
       const world = new World(5);
-      const [a, b] = [world.host("a"), world.host("b")];
+      const a = world.host("a");
+      const b = world.host("b");
       await b.runtime.streams.listen({ host: b.address, port: 7 }, () => {});
       const stream = await world.run(a.runtime.streams.connect({ host: b.address, port: 7 }, { timeout: 1000 }));
       let told = false;
@@ -77,7 +79,8 @@ describe("the simulated world", () => {
 
   it("the simulated network delivers bytes written during a partition in order when it heals", async () => {
     const world = new World(6);
-    const [a, b] = [world.host("a"), world.host("b")];
+    const a = world.host("a");
+    const b = world.host("b");
     let received = "";
     await b.runtime.streams.listen({ host: b.address, port: 7 }, (stream) => {
       const listen = async (): Promise<void> => {
@@ -105,7 +108,8 @@ describe("simulated network faults", () => {
   it("the simulated network's corruption fault flips one bit of a datagram", async () => {
     const world = new World(8);
     world.network.faults.corruption = 1000;
-    const [a, b] = [world.host("a"), world.host("b")];
+    const a = world.host("a");
+    const b = world.host("b");
     const sent = new Uint8Array(100);
     const received = await world.run(
       new Promise<Uint8Array>((resolve) => {
@@ -121,7 +125,8 @@ describe("simulated network faults", () => {
 
   it("the simulated network's streamCuts fault resets a connection in the middle of a write", async () => {
     const world = new World(9);
-    const [a, b] = [world.host("a"), world.host("b")];
+    const a = world.host("a");
+    const b = world.host("b");
     const arrived = new Promise<string>((resolve) => {
       void b.runtime.streams.listen({ host: b.address, port: 7 }, (stream) => {
         void stream.read().then((bytes) => resolve(text(bytes ?? utf8(""))));

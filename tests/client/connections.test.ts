@@ -299,10 +299,8 @@ itWithCleanup("the ID of a network depends on the host name and on all addresses
     replace(test, os, { hostname: () => name, networkInterfaces: () => ({ list }) });
     return platform.networkId();
   };
-  const [a, b] = [
-    { mac: "m", address: "a" },
-    { mac: "m", address: "b" },
-  ];
+  const a = { mac: "m", address: "a" };
+  const b = { mac: "m", address: "b" };
   assert.match(`${idOf("h", a, b)} ${idOf("h", b, a)}`, /^(\w{12}) \1$/);
   assert.deepEqual(
     [new Set([idOf("h", a), idOf("i", a), idOf("h", b), idOf("h", { ...a, mac: "n" })]).size, idOf("h", null)],

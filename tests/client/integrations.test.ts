@@ -190,7 +190,8 @@ itInVirtualTime("a gRPC channel reports the outcome of each call, and one that n
       (await startCall().pick()).onCallEnded(code);
       assert.deepEqual(outcomes.splice(0), [outcome]);
     }
-  const [repeated, early] = [startCall(), startCall()];
+  const repeated = startCall();
+  const early = startCall();
   for (const _ of range(2)) await repeated.pick();
   repeated.end();
   await Promise.all([early.pick(), early.end()]);

@@ -197,7 +197,9 @@ for (const [protocol, start] of Object.entries(protocols))
     });
 
     it(`${subject} rejects with the signal's reason while it connects, waits or reads`, async () => {
-      const [connecting, waiting, reading] = [new AbortController(), new AbortController(), new AbortController()];
+      const connecting = new AbortController();
+      const waiting = new AbortController();
+      const reading = new AbortController();
       using site = await start(({ url }, response) => (url === "/wait" ? waiting.abort(new Error("wait")) : response.write("a")));
       const first = site.send({ signal: connecting.signal });
       setImmediate(() => connecting.abort(new Error("connect")));

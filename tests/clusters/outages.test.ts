@@ -89,7 +89,9 @@ describe("the outage of a removed service", () => {
   });
 
   it("an outage and its gauge need service:read, and its dismissal service:write", async () => {
-    const [{ agent }, denied, reader] = [await group.leader(), await tokenWith("deny"), await tokenWith("read")];
+    const { agent } = await group.leader();
+    const denied = await tokenWith("deny");
+    const reader = await tokenWith("read");
     for (const [path, pattern] of [
       ["health/outages", onlyPayments],
       ["agent/metrics?format=prometheus", /service_status{service_name="payments",status="down"} 1/],

@@ -37,7 +37,8 @@ describe("a cluster from `consul tls init`", () => {
       assert.equal((await first.request("GET", "/ui/")).status, 200);
 
       // One machine has nothing but a code. The other also has the files for clients.
-      const [home, code] = [temporaryFolder(), await invite()];
+      const home = temporaryFolder();
+      const code = await invite();
       const [web] = await Promise.all([
         start(3, home, [code, "-node=Web-1.example"]),
         start(4, join(folder, "client"), ["-config-dir=.", await invite(), "-node=db"]),

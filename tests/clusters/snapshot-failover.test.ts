@@ -116,7 +116,8 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
 
   it("snapshot_schedule on a new leader adopts the file of a leader that was deposed while saving", async () => {
     const targets = new Targets("shared");
-    const [written, released] = [deferred(), deferred()];
+    const written = deferred();
+    const released = deferred();
     const earlier = "consul-dc1-19600101T000000Z-00000000.snap";
     targets.disk().set(earlier, new Uint8Array());
     targets.afterWrite = () => {
@@ -193,7 +194,8 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
 
   it("snapshot_schedule picks a new cluster ID in a copied data directory, and keeps the original's files", async () => {
     const targets = new Targets("shared");
-    const [original, copy] = [join(temporaryFolder(), "data"), join(temporaryFolder(), "data")];
+    const original = join(temporaryFolder(), "data");
+    const copy = join(temporaryFolder(), "data");
     const start = (dataDir: string, retain: number, bind_addr: string) =>
       createAgent({
         dataDir,
@@ -232,7 +234,8 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
       config: { snapshot_schedule: { ...century, interval: "1s" } },
     });
     const id = idOf(await lastName(agent));
-    const [locked, free] = [nameAt(0, id), nameAt(1000, id)];
+    const locked = nameAt(0, id);
+    const free = nameAt(1000, id);
     let error = new AgentError("rejected", { message: "legal hold" });
     targets.onRemove = (name) => {
       if (name === locked) throw error;

@@ -63,7 +63,8 @@ async function restoredValue(agent: RunningAgent): Promise<string> {
 
 describe("scheduled snapshots in a folder", () => {
   it("scheduled snapshots in a folder restore an erased cluster, and pruning keeps unrelated files", async () => {
-    const [data, backups] = [temporaryFolder(), temporaryFolder()];
+    const data = temporaryFolder();
+    const backups = temporaryFolder();
     const old = "20000101T000000Z-00000000.snap";
     const foreign = ["manual.snap", `consul-dc2-${old}`, `consul-dc1-east-${old}`, `consul-dc1-${old}.keep`];
     const kept = [...foreign, `consul-dc1-${old}`, `consul-dc1-${old}.${crypto.randomUUID()}.tmp`];
@@ -109,7 +110,8 @@ describe("scheduled snapshots in a folder", () => {
   });
 
   it("scheduled snapshots keep the cluster ID through a rolling restart at new addresses in one interval", async () => {
-    const [data, backups] = [temporaryFolder(), temporaryFolder()];
+    const data = temporaryFolder();
+    const backups = temporaryFolder();
     const settings = [
       `-hcl=snapshot_schedule { interval = "876000h" path = "${backups}" }`,
       // Gossip accepts a new address at once if the server has left.
@@ -122,7 +124,8 @@ describe("scheduled snapshots in a folder", () => {
         ?.Name;
     const name = await lastName();
     for (const [at, old] of servers.entries()) {
-      const [node, address] = [`s${at + 1}`, `${network}.${at + 11}`];
+      const node = `s${at + 1}`;
+      const address = `${network}.${at + 11}`;
       old.signal("SIGTERM");
       await old.ended();
       const joining = [`-retry-join=${network}.${at === 0 ? 2 : 11}`, "-retry-interval=1s"];
@@ -286,7 +289,8 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
       s3: { endpoint: `http://${address}`, server_side_encryption: true, ...access },
     });
     const target = s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings as Settings);
-    const [file, cancel] = [randomBytes(11_000_000), new AbortController().signal];
+    const file = randomBytes(11_000_000);
+    const cancel = new AbortController().signal;
     await target.write("whole.snap", piecesOf(file), cancel);
     assert.ok(equalBytes(await readWhole(target.read("whole.snap", cancel)), file));
     const { headers } = await s3.fetch(`${bucket}/whole.snap`, { method: "HEAD" });

@@ -212,7 +212,8 @@ describe("servers and clients of both releases", { skip }, () => {
   // This comes last, because a restore drops the join codes.
   it("a server of the old release applies the recording, dismissal and restore of an outage", async () => {
     await makeLeader(server(1));
-    const [{ agent }, archive] = [server(1), join(temporaryFolder(), "saved.snap")];
+    const { agent } = server(1);
+    const archive = join(temporaryFolder(), "saved.snap");
     const outages = (count: number) =>
       waitFor(
         () => call(agent, "GET /v1/health/outages"),

@@ -99,7 +99,9 @@ export function clockContract(subject: Subject): void {
 /** For a clock that shows real time, in a runtime that has sockets. */
 export function busyClockContract(subject: Subject<"streams">): void {
   const { clock } = subject.runtime;
-  const [taskTime, tasksPerReadMax, reads] = [15, 10, 5];
+  const taskTime = 15;
+  const tasksPerReadMax = 10;
+  const reads = 5;
   const spin = (time: number): void => {
     for (const end = clock.monotonic() + time; clock.monotonic() < end; );
   };

@@ -63,7 +63,9 @@ export function cryptoContract(subject: Subject): void {
     claim(subject, "Crypto.open decrypts the output of Crypto.seal for every AES key length", async () => {
       for (const keyLength of [16, 24, 32]) {
         for (const length of [0, 1, 1000]) {
-          const [key, nonce, extra] = [crypto.randomBytes(keyLength), crypto.randomBytes(12), crypto.randomBytes(5)];
+          const key = crypto.randomBytes(keyLength);
+          const nonce = crypto.randomBytes(12);
+          const extra = crypto.randomBytes(5);
           const sealed = crypto.seal(key, nonce, pattern(length), extra);
           assert.equal(sealed.length, length + 16);
           assert.deepEqual(crypto.open(key, nonce, sealed, extra), pattern(length));
@@ -76,7 +78,9 @@ export function cryptoContract(subject: Subject): void {
       "Crypto.open returns undefined for altered or short ciphertext, or a wrong key or associated data",
       async () => {
         for (const keyLength of [16, 24, 32]) {
-          const [key, nonce, extra] = [crypto.randomBytes(keyLength), crypto.randomBytes(12), utf8("extra")];
+          const key = crypto.randomBytes(keyLength);
+          const nonce = crypto.randomBytes(12);
+          const extra = utf8("extra");
           const sealed = crypto.seal(key, nonce, pattern(40), extra);
           for (let at = 0; at < sealed.length; at++) {
             const broken = sealed.slice();

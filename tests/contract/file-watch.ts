@@ -98,7 +98,8 @@ export function fileWatchContract(subject: Subject<"fileWatch">, files: WatchedF
       files.write(path("..2/a.json"), "{}");
       link("..1", path("..data"));
       link("..data/a.json", path("a.json"));
-      const [directory, file] = [follow(`${folder}/map`), follow(path("a.json"))];
+      const directory = follow(`${folder}/map`);
+      const file = follow(path("a.json"));
       await Promise.all([directory.begun, file.begun]);
       link("..2", path("..data"));
       await Promise.all([directory.changed, file.changed]);

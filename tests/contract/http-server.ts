@@ -253,7 +253,8 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
 
     claim(subject, "HttpServer releases a client's memory quota for request bodies after each response", async () => {
       // Together they are more than a client may have at one time.
-      const [count, length] = [10, 15_000_000];
+      const count = 10;
+      const length = 15_000_000;
       const direct = (request: DirectRequest): Promise<DirectResponse> =>
         request.body(length).then((body) => ({ status: 200, headers: [], body: utf8(`${body.length} bytes`) }));
       await withServer(
@@ -628,7 +629,8 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
             stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
             return text((await stream.read().catch(() => undefined)) ?? utf8("closed"));
           };
-          const [first, second] = [await dial(listener), await dial(listener)];
+          const first = await dial(listener);
+          const second = await dial(listener);
           assert.match(await send(first), /200 OK/);
           assert.match(await send(second), /200 OK/);
           const refused = text(await readAll(await dial(listener)));

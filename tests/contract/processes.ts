@@ -101,7 +101,9 @@ export function processesContract(subject: Subject<"processes">): void {
     });
 
     claim(subject, "Processes.run ends a descendant whose parent has exited when it is cancelled", async () => {
-      const [orphan, next, cancel] = [await observedProgram(), await observedProgram(), new AbortController()];
+      const orphan = await observedProgram();
+      const next = await observedProgram();
+      const cancel = new AbortController();
       const line = `${scriptLine(`background(${JSON.stringify(script(orphan.source))});`)} && ${scriptLine(next.source)}`;
       const running = run({ line, shell: "system" }, {}, cancel.signal);
       await Promise.all([orphan.started, next.started]);

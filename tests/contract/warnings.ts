@@ -19,7 +19,8 @@ export function warningsContract(name: string, warnings: RuntimeWarnings, adapte
     });
 
     it("RuntimeWarnings passes a warning to each sink from its forwardTo until its own stop", () => {
-      const [first, second] = [new RaisedWarnings(), new RaisedWarnings()];
+      const first = new RaisedWarnings();
+      const second = new RaisedWarnings();
       const stopFirst = warnings.forwardTo(first);
       adapters.raise(logOutputFailing, "early", "a");
       const stopSecond = warnings.forwardTo(second);

@@ -125,7 +125,9 @@ describe("a secondary datacenter without token replication", () => {
     const secondary = await createAgent({ config });
     try {
       const grant = (more: object) => make(primary, "token", { ServiceIdentities: [{ ServiceName: "web" }], ...more });
-      const [global, unused, local] = [await grant({}), await grant({}), await grant({ Local: true })];
+      const global = await grant({});
+      const unused = await grant({});
+      const local = await grant({ Local: true });
       const request = { Resource: "service", Segment: "web", Access: "write" };
       const authorize = (secret: string, query = "") =>
         send(secondary, secret, `POST /v1/internal/acl/authorize${query}`, [request]);

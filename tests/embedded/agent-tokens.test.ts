@@ -79,7 +79,9 @@ describe("the token of a join code", () => {
   it("concurrent redemptions of a join code for one node name, or for its last use, issue only one token", async () => {
     // Handshakes of TLS would take the racers apart.
     await using at = await cluster({ verify_incoming: false });
-    const [many, one, pair] = [await at.joinCode(9), await at.joinCode(), await newPair()];
+    const many = await at.joinCode(9);
+    const one = await at.joinCode();
+    const pair = await newPair();
     const races = [
       ["web", "WEB", "web"].map((name) => tokenFor(many, name)),
       [..."abcdefgh"].map((name) => tokenFor(one, name, pair)),
@@ -92,7 +94,8 @@ describe("the token of a join code", () => {
 
   it("a join code returns the same token to the same key pair, unless the name differs or it was deleted", async () => {
     await using at = await cluster();
-    const [code, pair] = [await at.joinCode(2), await newPair()];
+    const code = await at.joinCode(2);
+    const pair = await newPair();
     const token = await tokenFor(code, "web", pair);
     assert.equal(await tokenFor(code, "web", pair), token);
     await assert.rejects(tokenFor(code, "other", pair), /is used up/);

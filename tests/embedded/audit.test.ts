@@ -245,7 +245,9 @@ describe("the audit log in a cluster", () => {
   });
 
   it("a write for another datacenter is audited in both, unless rpc_enabled is false", async () => {
-    const [near, far, quiet] = [createLog(), createLog(), createLog({ rpc_enabled: false })];
+    const near = createLog();
+    const far = createLog();
+    const quiet = createLog({ rpc_enabled: false });
     await using first = await createAgent({ config: { ...near.config, node_name: "s1" } });
     const wan = first.api.addresses("serf_wan")[0] as { host: string; port: number };
     const retry_join_wan = [`${wan.host}:${wan.port}`];

@@ -43,7 +43,8 @@ describe("the cache of a client agent", () => {
   it("a client agent's cache follows changes, and serves ?cached and DNS after its server dies", async () => {
     await using fixture = await start({ dns_config: { use_cache: true }, performance: { rpc_hold_timeout: "100ms" } });
     const { server, get, lookUp, register } = fixture;
-    const [first, second] = [await get(health), await get(health)];
+    const first = await get(health);
+    const second = await get(health);
     assert.deepEqual([first.cache, first.age], ["MISS", null]);
     assert.deepEqual(second, { ...first, cache: "HIT", age: "0" });
     await get(`${health}&stale`);
@@ -136,7 +137,8 @@ describe("a materialized view at a client agent", () => {
     assert.deepEqual(await reply(client, "", token), { ...whole, backend: "streaming" });
     await call(`PUT policy/${ID}`, { Name: "p", Rules: `${everything} node "n" { policy = "deny" }` });
     for (const other of [token, "", "unknown"]) {
-      const [{ status, body, backend }, expected] = [await reply(client, "stale", other), await reply(server, "stale", other)];
+      const { status, body, backend } = await reply(client, "stale", other);
+      const expected = await reply(server, "stale", other);
       assert.deepEqual([status, body.includes("10.0.0.1"), backend], [expected.status, false, expected.backend]);
     }
   });

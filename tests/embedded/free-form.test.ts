@@ -12,7 +12,8 @@ const nested = (levels: number): Json => (levels === 0 ? 1 : { a: nested(levels 
 describe("a free-form Config", () => {
   it("free-form Config nested deeper than 16 levels is rejected, and 16 levels are readable on a client", async () => {
     await using cluster = await createCluster({ servers: 1, clients: 1, config: { connect: { enabled: true } } });
-    const [server, client] = [await cluster.leader(), cluster.clients[0]!];
+    const server = await cluster.leader();
+    const client = cluster.clients[0]!;
     const writes = (Config: Json): readonly (readonly [string, unknown])[] => {
       const Upstreams = [{ DestinationName: "db", LocalBindPort: 1, Config }];
       const proxy = { Kind: "connect-proxy", ID: "p", Port: 1, Proxy: { DestinationServiceName: "web", Upstreams } };

@@ -101,7 +101,8 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
       response.writeHead(result.status).end(await result.text());
     }),
   );
-  const [url, infrastructure] = [`http://127.0.0.1:${port}`, "me/shop"];
+  const url = `http://127.0.0.1:${port}`;
+  const infrastructure = "me/shop";
   const { token } = await admin("POST", "tokens", { infrastructure });
   await scene.agent({
     config: { ...first, atlas_join: true, atlas_endpoint: url, atlas_infrastructure: infrastructure, atlas_token: token },
@@ -130,7 +131,8 @@ async function rendezvousDesk(scene: Scene): Promise<Desk> {
 
 /** Leads a code through a proxy that records the traffic, and loses the first grant. */
 async function tapped(scene: Scene, desk: Desk, code: string, onLoss: () => void) {
-  let [received, isLost] = ["", false];
+  let received = "";
+  let isLost = false;
   const port = await scene.listen(
     net.createServer((near) => {
       const far = net.connect(desk.port, "127.0.0.1");
@@ -190,7 +192,8 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
       `a ${kind} join code is rejected when expired, revoked or mistyped`,
       inScene(async (scene) => {
         const desk = await open(scene);
-        const [revoked, expired] = [await desk.create(), await desk.create({ ttl: 1 })];
+        const revoked = await desk.create();
+        const expired = await desk.create({ ttl: 1 });
         await desk.revoke(revoked.id);
         await waitFor(desk.list, ([only]) => only?.Status === "expired");
         await assert.rejects(scene.join("thief", expired.code), /code has expired/);

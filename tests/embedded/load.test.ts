@@ -12,7 +12,8 @@ const get = (agent: AgentHandle, path: string, token = managementSecret) =>
 describe("tracing load", () => {
   it("/v1/agent/callers names the node, token and operation of reads through a client agent, as far as ACLs allow", async () => {
     await using cluster = await createCluster({ servers: 1, clients: 1, config: aclConfig });
-    const [server, client] = [cluster.servers[0]!, cluster.clients[0]!];
+    const server = cluster.servers[0]!;
+    const client = cluster.clients[0]!;
     const secret = await tokenWith(server.fetch, hcl("key_prefix::read"));
     const { AccessorID } = await (await get(server, "/v1/acl/token/self", secret)).json();
     const update = { method: "PUT", headers: { "X-Consul-Token": managementSecret } };

@@ -68,7 +68,8 @@ describe("a prepared query at a client agent", () => {
   });
 
   it("a prepared query executes with its stored token or else the caller's, and explain redacts that token", async () => {
-    const [Token, caller] = [await readerOf("a"), await readerOf("b")];
+    const Token = await readerOf("a");
+    const caller = await readerOf("b");
     await create({ Name: "lent", Token });
     assert.deepEqual([await nodes("plain/execute?cached", caller), await nodes("plain/execute?cached", "")], ["b", ""]);
     assert.deepEqual([await nodes("lent/execute", caller), await nodes("lent/execute", "")], ["a", "a"]);

@@ -270,7 +270,9 @@ describe("the work for certificate requests", () => {
     (tag: string, start = "") =>
     (content: string) =>
       `${tag}\x82${uint16(start.length + content.length)}${start}${content}`;
-  const [sequence, octets, bits] = [element("\x30"), element("\x04"), element("\x03", "\0")];
+  const sequence = element("\x30");
+  const octets = element("\x04");
+  const bits = element("\x03", "\0");
   const toPem = (der: Bytes) =>
     `-----BEGIN CERTIFICATE REQUEST-----\n${Buffer.from(der).toString("base64")}\n-----END CERTIFICATE REQUEST-----\n`;
 

@@ -51,7 +51,10 @@ function byteByByte(bytes: Bytes): ByteStream {
 }
 
 describe("the work for DNS", () => {
-  const [question, nsec, txt, opt] = [dnsPointer(12), 47, 16, 41];
+  const question = dnsPointer(12);
+  const nsec = 47;
+  const txt = 16;
+  const opt = 41;
   const records = bytesOf({
     atoms: [
       "\0",
@@ -100,7 +103,12 @@ describe("the work for DNS", () => {
 describe("the work for yamux", () => {
   const frame = (type: number, flags: number, stream: number, length: number) =>
     `\0${String.fromCharCode(type)}${uint16(flags)}${uint32(stream)}${uint32(length)}`;
-  const [data, windowUpdate, ping, syn, fin, rst] = [0, 1, 2, 1, 4, 8];
+  const data = 0;
+  const windowUpdate = 1;
+  const ping = 2;
+  const syn = 1;
+  const fin = 4;
+  const rst = 8;
 
   it("a yamux session does work that is linear in the bytes that arrive", () =>
     assertBoundedWork({
@@ -129,7 +137,10 @@ describe("the work for yamux", () => {
 describe("the work for HTTP/2 and gRPC", () => {
   const frame = (type: number, flags: number) => (payload: string) =>
     uint32(256 * payload.length + type) + String.fromCharCode(flags) + uint32(1) + payload;
-  const [data, headers, unfinishedHeaders, continuation] = [frame(0, 0), frame(1, 4), frame(1, 0), frame(9, 0)];
+  const data = frame(0, 0);
+  const headers = frame(1, 4);
+  const unfinishedHeaders = frame(1, 0);
+  const continuation = frame(9, 0);
   const frames = bytesOf({
     atoms: [
       data(""),
@@ -233,7 +244,8 @@ describe("the work for HTTP/1.1", () => {
       separators: [""],
       lengthMax,
     }).chain((bytes) => fc.constantFrom(bytes, fromLatin1(`${start}${toLatin1(bytes)}\r\n`)));
-  const [request, response] = ["PUT / HTTP/1.1\r\nHost: a\r\n", "HTTP/1.1 200 OK\r\n"];
+  const request = "PUT / HTTP/1.1\r\nHost: a\r\n";
+  const response = "HTTP/1.1 200 OK\r\n";
   const deliveries = [
     { how: "at once", pieceBytes: 256 * KiB, lengthMax: 128 * KiB },
     { how: "byte by byte", pieceBytes: 1, lengthMax: 16 * KiB },

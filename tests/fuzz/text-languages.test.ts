@@ -125,7 +125,8 @@ describe("the work for filters", () => {
 
 describe("the work for ?tag=", () => {
   it("tagsMatcher does no more work for an instance if a request repeats a tag", async () => {
-    const [once, repeated] = [tagsMatcher(["a"]), tagsMatcher(Array(10_000).fill(["a", "A"]).flat())];
+    const once = tagsMatcher(["a"]);
+    const repeated = tagsMatcher(Array(10_000).fill(["a", "A"]).flat());
     assert.equal(await countWork(() => repeated(["b", "a"])), await countWork(() => once(["b", "a"])));
   });
 });

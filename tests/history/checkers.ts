@@ -182,7 +182,8 @@ function durability(history: History): Result {
   for (const read of select(history, "converge")) {
     if (read.type !== "ok") continue;
     for (const [id, changes] of changesById) {
-      const [port, possible] = [read.value[id] ?? null, possiblePorts(changes, read)];
+      const port = read.value[id] ?? null;
+      const possible = possiblePorts(changes, read);
       checked++;
       if (!possible.includes(port))
         anomalies.push(`at ${read.complete}, ${id} has the port ${port}, not one of ${JSON.stringify(possible)}`);

@@ -68,7 +68,9 @@ async function generate(cluster: Cluster, recorder: Recorder, options: RunOption
   const { program, random, schedule, operationsMin } = options;
   const over = new AbortController();
   const watches = new Watches(over.signal);
-  const [registers, locks, registrations] = [new Registers(), new Locks(), new Registrations()];
+  const registers = new Registers();
+  const locks = new Locks();
+  const registrations = new Registrations();
   let processes = 0;
   const clientAt = (node: Node) => new Client(recorder, processes++, node);
   const fork = () => random.fork(`process ${processes}`);

@@ -77,7 +77,8 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
   it("a Consul secondary datacenter replicates ACLs from a Proconsul primary, and forwards ACL writes to it", async () => {
     const flags = ["-dev", "-datacenter=dc2", "-hcl=connect { enabled = false }", `-join-wan=127.0.0.1:${ours().ports.serfWan}`];
     const secondary = await start(consul, flags);
-    const [there, here] = [apiOf(secondary), apiOf(ours())];
+    const there = apiOf(secondary);
+    const here = apiOf(ours());
     const arrives = (path: string) =>
       eventually(
         `${path} arrives`,
@@ -93,7 +94,8 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
   });
 
   it("restoring a Consul snapshot brings all ACL records and legacy tokens, and keeps ACL bootstrap disabled", async () => {
-    const [from, to] = [apiOf(theirs()), apiOf(ours())];
+    const from = apiOf(theirs());
+    const to = apiOf(ours());
     const login = await trustedLogin(from, "moved");
     const token = await from("POST login", login);
     await from("PUT create", { ID: "old", Type: "client", Rules: 'key "app" { policy = "write" }' });

@@ -159,7 +159,8 @@ describe("our client agent under three real Consul servers", { skip }, () => {
     assert.equal(lock?.Session, ID);
     assert.equal((await client.request("PUT", `/v1/session/renew/${ID}`)).status, 200);
     const txn = '[{"KV": {"Verb": "cas", "Index": 0, "Key": "a", "Value": "Mg=="}}]';
-    const [our, their] = [await client.request("PUT", "/v1/txn", txn), await server().request("PUT", "/v1/txn", txn)];
+    const our = await client.request("PUT", "/v1/txn", txn);
+    const their = await server().request("PUT", "/v1/txn", txn);
     assert.deepEqual([our.status, our.body], [their.status, their.body]);
     assert.equal((await client.request("PUT", `/v1/session/destroy/${ID}`)).status, 200);
   });

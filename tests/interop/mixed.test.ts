@@ -97,7 +97,8 @@ describe("a real Consul client agent under our server", { skip }, () => {
       until<readonly { Payload: string; LTime: number }[]>(agent, "/v1/event/list?name=news", ({ length }) => length >= count);
     await waitForEvents(ours, 1);
     await ours.consul(["event", "-name=news", "-node=^(ours|real)$", "from ours"]);
-    const [here, there] = [await waitForEvents(ours, 2), await waitForEvents(real, 2)];
+    const here = await waitForEvents(ours, 2);
+    const there = await waitForEvents(real, 2);
     assert.deepEqual(here, there);
     assert.deepEqual(
       here.map(({ Payload }) => atob(Payload)),

@@ -157,7 +157,8 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await put("/v1/query", { Name: "q", Service: { Service: "db" } }, "POST");
     await put("/v1/config", { Kind: "service-defaults", Name: "db", Protocol: "http" });
     await put("/v1/connect/intentions", { SourceName: "web", DestinationName: "db", Action: "allow" }, "POST");
-    const [holder, contender] = [await put("/v1/session/create", {}), await put("/v1/session/create", {})];
+    const holder = await put("/v1/session/create", {});
+    const contender = await put("/v1/session/create", {});
     assert.equal(await put(`/v1/kv/app/lock?acquire=${holder.ID}`, "first"), true);
     const voters = async () => (await get("/v1/status/peers")) as string[];
     const instances = async () => (await get("/v1/health/service/web?passing&consistent")) as unknown[];

@@ -81,7 +81,8 @@ describe("Nomad", () => {
     const token = await createToken({
       TemplatedPolicies: ["server", "client"].map((role) => ({ TemplateName: `builtin/nomad-${role}` })),
     });
-    const [url, copy] = [`http://${addressOf(2)}:4646`, join(folder, "page")];
+    const url = `http://${addressOf(2)}:4646`;
+    const copy = join(folder, "page");
     writeFileSync(join(folder, "nomad.hcl"), agentConfig(addressOf(2), client.address, token));
     writeFileSync(join(folder, "shop.hcl"), job(copy));
     const agent = startPeer("unshare", [...apart, nomadPath, "agent", "-dev", `-config=${folder}/nomad.hcl`]);

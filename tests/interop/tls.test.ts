@@ -20,7 +20,9 @@ const pairs = [
 describe("TLS with Consul", { skip, concurrency: true }, () => {
   for (const [name, programs] of pairs)
     it(`${name} forwards KV writes and snapshots with full TLS verification`, async (test) => {
-      const [folder, authority, https] = [temporaryFolder(), await testAuthority(), await freePort()];
+      const folder = temporaryFolder();
+      const authority = await testAuthority();
+      const https = await freePort();
       const start = async (role: "server" | "client", args: readonly string[], ready: RegExp): Promise<RunningAgent> => {
         const file = join(folder, `${role}.json`);
         writeFileSync(file, JSON.stringify({ ...verifyAll, ...(await tlsFiles(folder, authority, { role })) }));

@@ -101,7 +101,8 @@ class Datacenter {
   /** Copies the files of `consul tls init` for this datacenter and program. Returns the copy. */
   #configure(server: number): string {
     const folder = join(this.#folder, `${this.name}-s${server}`);
-    const [isPrimary, isOurs] = [this.name === "dc1", this.program === consulPath];
+    const isPrimary = this.name === "dc1";
+    const isOurs = this.program === consulPath;
     const edit = (file: string, from: string | RegExp, to: string) =>
       writeFileSync(join(folder, file), readFileSync(join(folder, file), "utf8").replaceAll(from, to));
     cpSync(join(this.#folder, `s${server}`), folder, { recursive: true });

@@ -60,7 +60,8 @@ describe("Vault", () => {
     const leaderAddress = await manage<string>("GET", "/v1/status/leader");
     const leader = servers.find(({ address }) => leaderAddress === `${address}:8300`) as RunningAgent;
     const [near, far] = servers.filter((server) => server !== leader) as [RunningAgent, RunningAgent];
-    const [active, standby] = [startVault(near, { folder, token }), startVault(far, { folder, token })];
+    const active = startVault(near, { folder, token });
+    const standby = startVault(far, { folder, token });
     test.after(() => Promise.all([active.stop(), standby.stop()]));
     const isAnnounced = (vault: typeof active) => async () =>
       (await manage<{ Service: { Address: string } }[]>("GET", "/v1/health/service/vault?tag=active&passing", undefined, far))

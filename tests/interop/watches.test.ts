@@ -119,7 +119,8 @@ const steps: readonly Step[] = [
 ];
 
 describe("watches of a configuration, here and in Consul 1.8.7", { skip }, () => {
-  const [theirs, ours] = [new Watched(), new Watched()];
+  const theirs = new Watched();
+  const ours = new Watched();
   before(() => Promise.all([theirs.start(consul), ours.start(consulPath)]));
   after(() => Promise.all([theirs.agent?.stop(), ours.agent?.stop()]));
 

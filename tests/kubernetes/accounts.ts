@@ -8,7 +8,8 @@ export async function createAccount(
   rules: readonly object[],
   namespace?: string,
 ): Promise<string> {
-  const [rbac, accounts] = ["/apis/rbac.authorization.k8s.io/v1", "/api/v1/namespaces/default/serviceaccounts"];
+  const rbac = "/apis/rbac.authorization.k8s.io/v1";
+  const accounts = "/api/v1/namespaces/default/serviceaccounts";
   const metadata = { name };
   await plane.request("POST", accounts, { metadata });
   await plane.request("POST", `${rbac}/clusterroles`, { metadata, rules });

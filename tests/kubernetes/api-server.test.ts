@@ -73,9 +73,11 @@ describe("the Kubernetes client at a real API server", { skip }, () => {
   });
 
   it("a Kubernetes watch delivers a large event, and ends at the version of a later bookmark", async () => {
-    const [client, seen] = [clientOf("default"), [] as unknown[]];
+    const client = clientOf("default");
+    const seen = [] as unknown[];
     const watching = client.watch(await client.list(() => {}), (object) => seen.push(object));
-    const [inside, outside] = [await createLarge("default", "inside"), await createLarge("kube-system", "outside")];
+    const inside = await createLarge("default", "inside");
+    const outside = await createLarge("kube-system", "outside");
     assert.ok(Number(await watching) >= Number(outside.metadata.resourceVersion));
     assert.deepEqual(seen, [inside]);
   });
@@ -93,7 +95,8 @@ describe("the Kubernetes client at a real API server", { skip }, () => {
   });
 
   it("the Kubernetes client leaves excluded namespaces out of its list and its watch", async () => {
-    const [seen, stop] = [new Set<string>(), new AbortController()];
+    const seen = new Set<string>();
+    const stop = new AbortController();
     const collection = { kubeconfig: plane.kubeconfig, apiVersion: "v1", resource: "services", namespace: undefined };
     const client = kubernetesClient(
       { runtime, signal: stop.signal },

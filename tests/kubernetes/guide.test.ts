@@ -53,7 +53,8 @@ async function createBackupClaim(namespace: string): Promise<string> {
 
 /** A stand-in for a definition of the Prometheus Operator, which accepts any content. */
 async function defineOperatorResource(kind: string): Promise<void> {
-  const [group, plural] = ["monitoring.coreos.com", `${kind.toLowerCase()}s`];
+  const group = "monitoring.coreos.com";
+  const plural = `${kind.toLowerCase()}s`;
   const schema = { openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true } };
   await cluster.plane.request("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", {
     metadata: { name: `${plural}.${group}` },
@@ -79,7 +80,8 @@ async function startBucket(test: TestContext) {
   const args = ["server", `--address=${gatewayAddress}:9000`, join(folder, "minio")];
   const server = spawn(pathOf(findMinio()), args, { env: { ...process.env, ...env }, stdio: "ignore" });
   test.after(() => server.kill("SIGKILL"));
-  const [s3, endpoint] = [new AwsClient({ ...keys, service: "s3" }), `http://${gatewayAddress}:9000`];
+  const s3 = new AwsClient({ ...keys, service: "s3" });
+  const endpoint = `http://${gatewayAddress}:9000`;
   await waitFor(async () => (await s3.fetch(`${endpoint}/bucket`, { method: "PUT" }).catch(() => undefined))?.ok, Boolean);
   return {
     endpoint,
@@ -224,7 +226,8 @@ describe("the guide to Kubernetes", { skip: missingForPods() }, () => {
   });
 
   step("a new release restores a snapshot from a volume, and another with supplied Secrets from S3", async (test) => {
-    const [second, third] = [new Release(cluster, "second"), new Release(cluster, "third")];
+    const second = new Release(cluster, "second");
+    const third = new Release(cluster, "third");
     for (const other of [second, third]) await other.createNamespace();
     const { endpoint, credentials, presign } = await startBucket(test);
     const restore = guide.take("restore:");

@@ -64,7 +64,8 @@ export class Writer {
   async check(): Promise<void> {
     const found = await this.read();
     for (const name of this.#collection.names) {
-      const [actual, expected] = [found.get(name), this.#acknowledged.get(name)];
+      const actual = found.get(name);
+      const expected = this.#acknowledged.get(name);
       if (actual === expected) continue;
       if (this.#uncertain.some((write) => write.name === name && write.version === actual)) continue;
       const versions = `${name} is ${actual ?? "absent"} instead of ${expected ?? "absent"}`;

@@ -6,7 +6,8 @@ import { Page } from "../support/listings.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 
 const guide = new Page("docs/guides/config-entries.md");
-const [entry, bootstrap] = [guide.take("web.hcl"), guide.take("config_entries")];
+const entry = guide.take("web.hcl");
+const bootstrap = guide.take("config_entries");
 
 describe("the guide to config entries", () => {
   it("the config entry guide's examples work with `consul config`, and reach a sidecar after a reload", async () => {

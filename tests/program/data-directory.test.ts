@@ -69,7 +69,8 @@ describe("the lock of a data directory", () => {
   });
 
   it("the program of a check that outlives a killed agent does not keep the data directory", async (test) => {
-    const [directory, pidFile] = [temporaryFolder(), join(temporaryFolder(), "pid")];
+    const directory = temporaryFolder();
+    const pidFile = join(temporaryFolder(), "pid");
     const first = await start(test, directory, { args: ["-enable-script-checks"] });
     const check = { Name: "long", Args: ["sh", "-c", `echo $$ >${pidFile}; exec sleep 600`], Interval: "1s", Timeout: "10m" };
     writeFileSync(pidFile, "");
@@ -87,7 +88,8 @@ it(
   "a server with ACLs and no agent token ends its sessions after a reboot, but not after a restart",
   needsNamespaces,
   async (test) => {
-    const [directory, bootFile] = [temporaryFolder(), join(temporaryFolder(), "boot_id")];
+    const directory = temporaryFolder();
+    const bootFile = join(temporaryFolder(), "boot_id");
     const args = ['-hcl=acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }'];
     const call = async (agent: RunningAgent, method: string, path: string) =>
       JSON.parse((await agent.request(method, `/v1/session/${path}?token=root`)).body);

@@ -24,7 +24,8 @@ import { consulPath, freePorts, type Ports, RunningAgent, request, temporaryFold
 import { tlsFiles } from "../support/tls-files.ts";
 import { withWaitLimit } from "../support/wait-limit.ts";
 
-const [clientMebibytes, serverMebibytes] = [512, 1024];
+const clientMebibytes = 512;
+const serverMebibytes = 1024;
 const attackers = Array.from({ length: 16 }, (_, index) => `127.0.0.${10 + index}`);
 /** The attack lasts this long, unless the well-behaved client needs longer. */
 const attackTime = 3000;
@@ -206,7 +207,9 @@ async function survives(victim: Victim, listener: Listener, attack: peers.Attack
   const target = { port: victim.ports[listener.port] as number, transport: listener.transport };
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
-  let [sent, peak, responses] = [0, 0, 0];
+  let sent = 0;
+  let peak = 0;
+  let responses = 0;
   const persist = async (from: string): Promise<void> => {
     while (!stop.signal.aborted) {
       const length = await peers.attackOnce(from, target, attack, stop.signal);

@@ -8,7 +8,8 @@ import { assert, describe, it } from "../support/harness.ts";
 import { freePorts, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { tlsFiles } from "../support/tls-files.ts";
 
-const [ours, retired] = [await testAuthority(), await testAuthority()];
+const ours = await testAuthority();
+const retired = await testAuthority();
 const client = await ours.issue({ role: "client" });
 const request = (path: string): string => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
 
@@ -69,7 +70,8 @@ describe("an agent under hostile clients of TLS", () => {
       assert.equal((await visit({ port, session, maxVersion: "TLSv1.2" })).isServed, false);
       lenient.destroy();
 
-      const [kept, lost] = [await visit({ port, ...client }), await visit({ port, ...(await retired.issue({ role: "cli" })) })];
+      const kept = await visit({ port, ...client });
+      const lost = await visit({ port, ...(await retired.issue({ role: "cli" })) });
       assert.ok(kept.isServed && lost.isServed);
       writeFileSync(caFile, ours.ca);
       await agent.request("PUT", "/v1/agent/reload");

@@ -15,7 +15,8 @@ describe("consul agent -join-code", () => {
     const server = await RunningAgent.start({ args: ["-dev", ...cluster] });
     const { stdout, stderr } = await server.consul(["invite"]);
     assert.match(stderr, /admits 1 agent within 1h0m0s.*\nWarning: other machines cannot reach the server at 127.0.0.1.*\n$/);
-    const [code, id] = [stdout.trim(), /ID (\w+)/.exec(stderr)?.[1]];
+    const code = stdout.trim();
+    const id = /ID (\w+)/.exec(stderr)?.[1];
     const line = { args: [`-join-code=${code}`], env: newMachine(), ready };
     const client = await RunningAgent.start(line);
     await seesTwoNodes(client);

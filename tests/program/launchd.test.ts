@@ -12,7 +12,8 @@ import { waitFor } from "../support/wait-limit.ts";
 function stringsByKey(xml: string): Map<string, string[]> {
   const found = new Map<string, string[]>();
   const parser = new SaxesParser();
-  let [key, last] = ["", ""];
+  let key = "";
+  let last = "";
   parser.on("text", (text) => (last = text));
   parser.on("closetag", ({ name }) => {
     if (name === "key") key = last;
@@ -29,7 +30,8 @@ describe("the agent under a service manager", () => {
       const xml = readFileSync(join(root, "deploy/launchd/proconsul.plist"), "utf8").replaceAll("/usr/local", prefix);
       const [program, ...args] = stringsByKey(xml).get("ProgramArguments") ?? [];
       assert.equal(program, `${prefix}/bin/consul`);
-      const [config, state] = [join(prefix, "etc/consul.d"), join(prefix, "var/consul")];
+      const config = join(prefix, "etc/consul.d");
+      const state = join(prefix, "var/consul");
       for (const folder of [config, state]) mkdirSync(folder, { recursive: true });
       const [http, serf_lan] = await freePorts(2);
       writeFileSync(join(config, "a.json"), JSON.stringify({ bind_addr: "127.0.0.1", ports: { http, serf_lan, dns: -1 } }));

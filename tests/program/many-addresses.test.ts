@@ -117,7 +117,9 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
 
     const client = connect({ port: agent.ports.dns, host: "127.0.0.1" });
     test.after(() => client.destroy());
-    const [length, header, question] = ["0018", "000100000001000000000000", "06636f6e73756c0000060001"];
+    const length = "0018";
+    const header = "000100000001000000000000";
+    const question = "06636f6e73756c0000060001";
     client.write(Buffer.from(length + header + question, "hex"));
     assert.notEqual(await responseOf(client), "closed");
   });

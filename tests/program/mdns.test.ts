@@ -9,7 +9,8 @@ import { until } from "../support/until.ts";
 enterOwnNetwork();
 
 it("three machines on one LAN form a cluster with provider=mdns alone", { skip: Network.missing() ?? false }, async () => {
-  const [network, folder] = [await Network.create(3), temporaryFolder()];
+  const network = await Network.create(3);
+  const folder = temporaryFolder();
   const agents = await Promise.all(
     network.machines.map((machine, at) => {
       const args = [`-node=m${at}`, `-data-dir=${join(folder, `m${at}`)}`, "-retry-join", "provider=mdns"];

@@ -57,7 +57,8 @@ describe("promtool", { skip: "missing" in found && found.missing }, () => {
 
 /** Starts an agent with certificates of their own for HTTPS, and fills its memory. */
 async function startFullAgent(hcl: string): Promise<RunningAgent> {
-  const [folder, authority] = [temporaryFolder(), await testAuthority()];
+  const folder = temporaryFolder();
+  const authority = await testAuthority();
   const files = () => tlsFiles(folder, authority, { role: "server" });
   writeFileSync(join(folder, "tls.json"), JSON.stringify({ tls: { defaults: await files(), https: await files() } }));
   const schedule = `snapshot_schedule { interval = "1h" path = "${folder}/backups" }`;

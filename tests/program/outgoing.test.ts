@@ -51,7 +51,8 @@ function proxyTo(port: number, requests: string[]): http.Server {
 }
 
 describe("outgoing HTTP requests of an agent", () => {
-  const [trusted, untrusted] = [secureServer("server"), secureServer("outsider")];
+  const trusted = secureServer("server");
+  const untrusted = secureServer("outsider");
   const requests: string[] = [];
   const authorities = temporaryFolder();
   let proxy: http.Server;
@@ -59,7 +60,8 @@ describe("outgoing HTTP requests of an agent", () => {
   let ports: { readonly trusted: number; readonly untrusted: number; readonly proxy: number };
 
   before(async () => {
-    const [here, there] = [await listening(trusted), await listening(untrusted)];
+    const here = await listening(trusted);
+    const there = await listening(untrusted);
     proxy = proxyTo(here, requests);
     ports = { trusted: here, untrusted: there, proxy: await listening(proxy) };
     copyFileSync(join(certificates, "ca.pem"), join(authorities, "company.pem"));

@@ -76,7 +76,8 @@ describe("a server whose wall clock is set", { skip: !libfaketime && "libfaketim
     const shownOffset = async (): Promise<number> =>
       Date.parse((await agent.request("GET", "/v1/status/leader")).headers.date ?? "") - Date.now();
     for (const seconds of [3600, 0]) {
-      const [old, next] = [await put("session/create", '{"LockDelay":"3s"}'), await put("session/create")];
+      const old = await put("session/create", '{"LockDelay":"3s"}');
+      const next = await put("session/create");
       assert.equal(await put(`kv/${seconds}?acquire=${old.ID}`), true);
       const begun = performance.now();
       await put(`session/destroy/${old.ID}`);

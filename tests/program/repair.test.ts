@@ -9,7 +9,8 @@ import { waitFor } from "../support/wait-limit.ts";
 
 describe("repairs from the command line", () => {
   const folder = temporaryFolder();
-  const [mended, file] = [join(folder, "mended"), join(folder, "owner.json")];
+  const mended = join(folder, "mended");
+  const file = join(folder, "owner.json");
   const config = { services: [{ name: "web", check: { args: ["grep", "well", mended], interval: "10000h" } }, { name: "old" }] };
   let server: RunningAgent;
   let owner: RunningAgent;

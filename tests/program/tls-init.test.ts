@@ -9,7 +9,9 @@ describe("consul tls init", () => {
   it("`consul tls init` generates the files for a cluster whose HTTPS API requires a client certificate", async () => {
     const cwd = temporaryFolder();
     const { network } = await ownPortRange();
-    const [first, second, third] = [`${network}.0.1`, `${network}.0.2`, `${network}.0.3`];
+    const first = `${network}.0.1`;
+    const second = `${network}.0.2`;
+    const third = `${network}.0.3`;
     const consul = (line: string, env = {}) => run(consulPath, line.split(" "), { cwd, env });
     const init = `tls init -no-acl -config-dir . s1=${first} s2=${second}`;
     assert.equal((await consul(init)).stderr, "");

@@ -21,7 +21,8 @@ import { createRuntime } from "../support/this-runtime.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 const { clock, logger, tls, http2 } = createRuntime({ logSink() {} });
-const [kibibyte, mebibyte] = [1024, 1024 * 1024];
+const kibibyte = 1024;
+const mebibyte = 1024 * 1024;
 const at = { host: "127.0.0.1", port: 0 };
 
 function limitedTo(bytesMax: number) {

@@ -11,7 +11,8 @@ import { waitLimit } from "../support/wait-limit.ts";
 
 const { clock, streams } = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const authority = await testAuthority();
-const [server, thief] = [await authority.issue({ role: "server" }), await authority.issue({ role: "client" })];
+const server = await authority.issue({ role: "server" });
+const thief = await authority.issue({ role: "client" });
 
 describe("a TLS client", () => {
   for (const [whose, caPem] of Object.entries({ "its own": [authority.ca], "the machine's": [] }))

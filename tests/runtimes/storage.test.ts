@@ -83,7 +83,8 @@ describe("the WAL on disk", () => {
       await first.snapshots.save({ index: 1, term, configuration: utf8("c"), configurationIndex: 1 }, stream());
       await first.close();
       const second = await openAt(directory);
-      const [{ hardState, entries }, snapshot] = [await second.raft.load(), await second.snapshots.latest()];
+      const { hardState, entries } = await second.raft.load();
+      const snapshot = await second.snapshots.latest();
       await second.close();
       assert.deepEqual([hardState.term, entries[0]?.term, snapshot?.term], [term, term, term]);
     }));

@@ -34,7 +34,9 @@ import { waitFor, waitLimit } from "../support/wait-limit.ts";
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
 const limits = { clock: runtime.clock, timeout: waitLimit };
 /** `mesh` stands for the CA of auto_encrypt. */
-const [ours, foreign, mesh] = [await testAuthority(), await testAuthority(), await testAuthority()];
+const ours = await testAuthority();
+const foreign = await testAuthority();
+const mesh = await testAuthority();
 // The library needs what the CAs above have loaded.
 const x509 = await import("@peculiar/x509");
 const client = await ours.issue({ role: "client" });
@@ -171,7 +173,8 @@ describe("the server port", () => {
       const callers = [undefined, showing(), showing(client), showing(expired), showing(await ours.issue({ role: "server" }))];
       const streams = await Promise.all(callers.map((tls) => enter(agent, tls)));
       for (const stream of streams) await greetAsServer(agent, stream);
-      const [{ tls }, before] = [agent.api as Agent, agent.config.tls];
+      const { tls } = agent.api as Agent;
+      const before = agent.config.tls;
       tls.use(await tls.load({ ...before, verifyServerHostname: true, rpc: { ...before.rpc, verifyIncoming: true } }));
       for (const reason of [/Non-TLS connection/, /not from ca_file/, /not valid for server.dc1.consul/]) await logged(reason);
       const responses = streams.map(async (stream) => {
@@ -408,7 +411,8 @@ describe("an agent's certificates", () => {
       }
       const forAll = new x509.ExtendedKeyUsageExtension(["2.5.29.37.0"]);
       await assert.rejects(startBelow([forAll], []), /its CA O=Example is invalid: anyExtendedKeyUsage/);
-      const [newId, oldId] = [new x509.SubjectKeyIdentifierExtension("02"), new x509.AuthorityKeyIdentifierExtension("01")];
+      const newId = new x509.SubjectKeyIdentifierExtension("02");
+      const oldId = new x509.AuthorityKeyIdentifierExtension("01");
       await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its CA/);
     },
   );

@@ -97,7 +97,8 @@ describe("three simulated servers", () => {
         for (let at = 0; at < 9; at++) await eventually(world, () => put(agents[at % 3] as Agent, `k${at}`, `v${at}`));
         const leading = agents.findIndex((agent) => agent.stats()["raft"]?.["state"] === "Leader");
         assert.ok(leading >= 0, "one of them leads");
-        const [host, survivor] = [hosts[leading] as SimHost, agents[(leading + 1) % 3] as Agent];
+        const host = hosts[leading] as SimHost;
+        const survivor = agents[(leading + 1) % 3] as Agent;
         host.crash("power");
         await eventually(world, () => put(survivor, "after", "the crash"));
         for (let at = 0; at < 9; at++) assert.equal(await eventually(world, () => get(survivor, `k${at}`)), `v${at}`);

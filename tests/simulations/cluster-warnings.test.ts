@@ -211,7 +211,8 @@ describe("the warnings of other agents", () => {
     assert.deepEqual((await listAt(c1)).unknown, []);
 
     await forge(cluster, [...servers, c1], memberAnnouncement("rc2", 102, { role: "consul", port: "8300", proconsul: "rc.2" }));
-    const [atServer, atClient] = [await listAt(servers[0]), await listAt(c1)];
+    const atServer = await listAt(servers[0]);
+    const atClient = await listAt(c1);
     assert.deepEqual([atServer.unsupported, atServer.unknown], [["consul-client", "rc2"], []]);
     assert.deepEqual(atClient.unknown, ["c2", "s1", "s2", "s3"]);
     assert.match(atClient.error, /Some servers run Consul or an earlier release/);

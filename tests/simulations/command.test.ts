@@ -28,7 +28,8 @@ describe("the simulate command", () => {
   });
 
   it("`replay` prints a seed's summary, and its events with --trace", async () => {
-    const [short, long] = [await run("replay", "4"), await run("replay", "4", "--trace")];
+    const short = await run("replay", "4");
+    const long = await run("replay", "4", "--trace");
     assert.match(short.lines[0] ?? "", /^ok: \d+ events, \d+ entries, .* hash [0-9a-f]{16}$/);
     assert.equal(long.lines.at(-1), short.lines[0]);
     assert.ok(long.lines.length > 100);

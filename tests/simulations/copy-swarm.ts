@@ -82,7 +82,8 @@ export async function splitHistory(datacenter: Datacenter, cutOff: "leader" | "f
   const [alone, other] = cutOff === "leader" ? [leader, follower] : [follower, leader];
   const side = new Set([alone.host.address]);
   partition(datacenter, side);
-  const [copy, original] = [datacenter.host(twice.host), datacenter.host()];
+  const copy = datacenter.host(twice.host);
+  const original = datacenter.host();
   const restartFrom = ({ disk }: Machine["host"]): Promise<Machine> => {
     twice.host.disk.copyFrom(disk);
     twice.host.restart();

@@ -173,7 +173,8 @@ async function play(scenario: Case, seed: number): Promise<void> {
 describe("a client agent that comes back", () => {
   it("a restarted client agent without join addresses serves a KV read right after startup", async () => {
     const world = new World(1);
-    const [first, second] = [world.host("s1"), world.host("c1")];
+    const first = world.host("s1");
+    const second = world.host("c1");
     await world.run(
       (async () => {
         await start(first, { server: true, bootstrap: true }, () => []);

@@ -227,7 +227,8 @@ describe("a follower that hears the leader, but is behind", () => {
 
   simulated("a list that a client agent is streaming arrives whole although its server falls behind", async (cluster) => {
     const { world, leader, client } = cluster;
-    const [count, length] = [8, 200_000];
+    const count = 8;
+    const length = 200_000;
     for (let at = 0; at < count; at++) await put(leader.agent, `large/${at}`, "x".repeat(length));
     const { rendered } = await readAsStream<"kvList", object>(
       client.agent.store,

@@ -7,7 +7,8 @@ const minute = 60_000;
 
 /** The check of "payments" gets no updates. */
 async function setUp(world: World, ttl: string) {
-  const [serverHost, host] = [world.host("server"), world.host("client")];
+  const serverHost = world.host("server");
+  const host = world.host("client");
   const server = await startAgent(serverHost, { bootstrap: true });
   const settings = { server: false, retry_join: [serverHost.address] };
   const service = { name: "payments", check: { ttl, status: "passing", deregister_critical_service_after: "1m" } };
@@ -34,7 +35,8 @@ function leaves(
       const parts = await setUp(world, ttl);
       await act?.(parts);
       await sleep(world, 3 * minute);
-      const [{ store }, options] = [parts.server, { consistency: "default" } as const];
+      const { store } = parts.server;
+      const options = { consistency: "default" } as const;
       const node = await store.read<"nodeServices">({ kind: "nodeServices", node: "client" }, options);
       const { result } = await store.read<"outages">({ kind: "outages" }, options);
       assert.deepEqual([node.result?.services, result.map(({ service }) => service)], [[], expected]);

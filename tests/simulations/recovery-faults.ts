@@ -102,7 +102,8 @@ function slowDisk(cluster: FaultyCluster): void {
 function slowLink(cluster: FaultyCluster): void {
   const { faults } = cluster.datacenter.world.network;
   const { address } = (shuffle(cluster.random, followers(cluster))[0] as Machine).host;
-  const [before, delay] = [faults.linkDelay, randomBetween(cluster.random, 20, 150)];
+  const before = faults.linkDelay;
+  const delay = randomBetween(cluster.random, 20, 150);
   faults.linkDelay = (from, to) => ((from === address) !== (to === address) ? delay : before(from, to));
 }
 

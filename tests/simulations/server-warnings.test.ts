@@ -225,7 +225,8 @@ scenario("limit-reached is not listed for request_limits in the mode permissive"
 });
 
 scenario("an agent lists the warnings that the adapters of its runtime raise", async (scene) => {
-  const [host, warnings] = [scene.host(), new WarningRelay()];
+  const host = scene.host();
+  const warnings = new WarningRelay();
   const { agent } = await scene.single({}, { runtime: { ...host.runtime, warnings } }, host);
   warnings.raise(logOutputFailing, "no space left");
   await scene.untilListed(agent, ["log-output-failing"]);

@@ -35,11 +35,9 @@ describe("a simulated cluster", () => {
   });
 
   it("simulate() produces the same history for the same seed, and another for another seed", async () => {
-    const [one, again, other] = [
-      await run({ seed: 1, trace: true }),
-      await run({ seed: 1, trace: true }),
-      await run({ seed: 2 }),
-    ];
+    const one = await run({ seed: 1, trace: true });
+    const again = await run({ seed: 1, trace: true });
+    const other = await run({ seed: 2 });
     assert.equal(one.hash, again.hash);
     assert.deepEqual(one.trace, again.trace);
     assert.notEqual(one.hash, other.hash);

@@ -213,7 +213,8 @@ describe("DNS at a client agent without servers", () => {
     async (cluster) => {
       for (const name of ["web.service", "db.service"]) await cluster.lookUp(name);
       cluster.world.network.faults.cut = (from, to) => [from, to].includes(cluster.serverHost.address);
-      const [first, second] = [await cluster.exchange("web.service"), await cluster.exchange("db.service")];
+      const first = await cluster.exchange("web.service");
+      const second = await cluster.exchange("db.service");
       assert.deepEqual([first.text, second.text], [stale, "10.9.0.3 stale"]);
       assert.ok(first.took < 1800 && second.took < 100, `${first.took} and ${second.took} ms`);
     },

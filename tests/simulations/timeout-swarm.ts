@@ -153,10 +153,8 @@ async function ttlsEnd(scenario: Scenario, machine: Machine): Promise<void> {
 
 async function lockDelayLasts(scenario: Scenario, machine: Machine): Promise<void> {
   const { world } = scenario.datacenter;
-  const [old, next] = [
-    await scenario.createSession(machine, { ttl: "", lockDelay }),
-    await scenario.createSession(machine, { ttl: "", lockDelay: 0 }),
-  ];
+  const old = await scenario.createSession(machine, { ttl: "", lockDelay });
+  const next = await scenario.createSession(machine, { ttl: "", lockDelay: 0 });
   await acquire(machine, old);
   const begun = scenario.now;
   await request(machine, ({ store }) => store.write({ kind: "sessionDestroy", id: old, now: store.now() }));

@@ -237,12 +237,11 @@ class Operator {
   }
 
   async act(): Promise<void> {
-    const [cluster, random] = [this.#cluster, this.#random];
-    const [node, id, choice] = [
-      nodes[randomBelow(random, nodes.length)] as string,
-      `web${randomBelow(random, 4)}`,
-      randomBelow(random, 16),
-    ];
+    const cluster = this.#cluster;
+    const random = this.#random;
+    const node = nodes[randomBelow(random, nodes.length)] as string;
+    const id = `web${randomBelow(random, 4)}`;
+    const choice = randomBelow(random, 16);
     if (choice === 0) return cluster.hide(node);
     if (choice < 3) return this.#saveOrRestore();
     if (choice < 6) return cluster.write({ kind: "deregister", node, serviceId: choice === 3 ? "" : id, checkId: "", now: 0 });

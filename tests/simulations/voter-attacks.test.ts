@@ -111,7 +111,8 @@ describe("an attacker with the gossip key", () => {
   simulated("forged gossip cannot make the leader start a removal whose quorum needs a dead voter", async (datacenter) => {
     const [leader, second, third] = await datacenter.found(settings);
     const forger = await forgerFor(datacenter, [leader]);
-    const [restarted, lost] = [second.agent.cluster.self(), third.agent.cluster.self()];
+    const restarted = second.agent.cluster.self();
+    const lost = third.agent.cluster.self();
     third.host.crash("power");
     await repeat(datacenter, { times: 300, pause: 100 }, () => forger.alive(lost));
     second.host.crash("process");
@@ -144,7 +145,8 @@ describe("an attacker with the gossip key", () => {
       const servers = await datacenter.found(settings);
       const [leader] = servers;
       const trap = datacenter.host();
-      let [open, openMax] = [0, 0];
+      let open = 0;
+      let openMax = 0;
       await trap.runtime.streams.listen({ host: "0.0.0.0", port: 8300 }, async (stream) => {
         if (stream.remote.host !== leader.host.address) return;
         openMax = Math.max(openMax, ++open);
@@ -214,7 +216,9 @@ describe("an attacker who resets connections", () => {
       const wasCut = new Promise<never>((_resolve, reject) => {
         cut = () => reject(reset);
       });
-      const [read, write, abort] = [stream.read.bind(stream), stream.write.bind(stream), stream.abort.bind(stream)];
+      const read = stream.read.bind(stream);
+      const write = stream.write.bind(stream);
+      const abort = stream.abort.bind(stream);
       let writes = 0;
       return Object.assign(stream, {
         read: () => Promise.race([read(), wasCut]),

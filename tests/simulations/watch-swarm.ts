@@ -79,7 +79,8 @@ const lagFaults = {
   /** Heartbeats arrive, but later and later. */
   "congested link"({ datacenter, random, servers }, victim) {
     const { faults } = datacenter.world.network;
-    const [before, delay] = [faults.linkDelay, randomBetween(random, 500, 4000)];
+    const before = faults.linkDelay;
+    const delay = randomBetween(random, 500, 4000);
     const others = servers.map(({ host }) => host.address);
     faults.linkDelay = (from, to) => (to === victim.host.address && others.includes(from) ? delay : before(from, to));
   },

@@ -134,7 +134,8 @@ export class SimDisk {
   }
 
   #measureSpace(): Promise<DiskSpace> {
-    const [host, { log, snapshots }] = [this.#host, this];
+    const host = this.#host;
+    const { log, snapshots } = this;
     return new Promise((resolve) => {
       host.plan(this.faults.measureLatency ?? 0, () => {
         const [newest = ""] = snapshotNamesNewestFirst(snapshots.list());

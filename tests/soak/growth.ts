@@ -36,7 +36,8 @@ export function judgeGrowth(samples: readonly Sample[]): Trend[] {
         const own = samples.filter((sample) => sample.agent === agent && sample.minute >= start && sample.minute < start + third);
         return own.reduce((sum, sample) => sum + sample[key], 0) / own.length;
       };
-      const [first, last] = [meanFrom(warmUpMinutes), meanFrom(end - third)];
+      const first = meanFrom(warmUpMinutes);
+      const last = meanFrom(end - third);
       // The mean of no samples is NaN, which fails the comparison.
       return { agent, resource: key, first, last, isFlat: last - first <= growthMax };
     }),

@@ -15,7 +15,8 @@ const top = (row: number): number => 84 + row * (panel.height + 58);
 
 /** Returns an SVG file. It has a background of its own, so it is legible on a dark page, too. */
 export function plotSamples(samples: readonly Sample[]): string {
-  const [width, height] = [left(runtimes.length), top(resources.length) - 8];
+  const width = left(runtimes.length);
+  const height = top(resources.length) - 8;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="sans-serif" font-size="13" fill="#333">`,
     "<title>The resources of each agent during the soak test</title>",

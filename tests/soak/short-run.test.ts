@@ -7,7 +7,8 @@ import { resources } from "./growth.ts";
 import { readRecords } from "./records.ts";
 
 it("scripts/soak changes leaders, certificates and the gossip key under churn without a failed request", async () => {
-  const [soak, folder] = [join(root, "scripts/soak"), temporaryFolder()];
+  const soak = join(root, "scripts/soak");
+  const folder = temporaryFolder();
   const { code, stdout, stderr } = await run(soak, ["--minutes=2", `--output=${folder}`]);
   assert.equal(code, 0, stdout + stderr);
   for (const total of ["480 rounds", "9 leadership transfers", "9 certificate rotations", "6 gossip key rotations"])

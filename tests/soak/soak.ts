@@ -23,7 +23,8 @@ async function main(): Promise<boolean> {
   });
   const folder = resolve(values.report ?? values.output);
   if (values.report === undefined) {
-    const [minutes, roundsPerSecond] = [Number(values.minutes), Number(values.rate)];
+    const minutes = Number(values.minutes);
+    const roundsPerSecond = Number(values.rate);
     if (!(minutes >= 1 && roundsPerSecond > 0)) throw new Error("--minutes must be at least 1, and --rate more than 0");
     mkdirSync(folder, { recursive: true });
     if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty; give --output a new folder`);

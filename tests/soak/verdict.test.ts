@@ -11,7 +11,8 @@ import { reportRun } from "./report.ts";
 function healthyRun(minutes = 120): Sample[] {
   return Array.from({ length: 2 * minutes + 1 }, (_, at) => at / 2).flatMap((minute) =>
     ["dc1-server-node", "dc1-server-bun"].map((agent, at) => {
-      const [warmth, leads] = [Math.min(1, minute / 30), Number(Math.floor(minute) % 3 === at)];
+      const warmth = Math.min(1, minute / 30);
+      const leads = Number(Math.floor(minute) % 3 === at);
       const heap = 20 + 20 * warmth + 2 * leads;
       return { minute, agent, heap, resident: 3 * heap + (minute % 7), descriptors: 40 + 6 * leads, disk: 4 + (minute % 13) / 2 };
     }),

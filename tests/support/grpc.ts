@@ -23,7 +23,8 @@ const windowMax = 2 ** 30;
 
 /** As in the recordings, a message has only the fields that were on the wire. */
 function decoded(type: string, bytes: Uint8Array, table = fields[type] ?? {}): Decoded {
-  const [reader, message] = [new BinaryReader(bytes), {} as Decoded];
+  const reader = new BinaryReader(bytes);
+  const message = {} as Decoded;
   while (reader.pos < reader.len) {
     const [number, wireType] = reader.tag();
     const [name = `${number}`, stated] = table[number]?.split(": ") ?? [];

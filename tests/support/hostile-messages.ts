@@ -39,7 +39,8 @@ export function longDnsTypeList(): string {
 /** A response whose `names` addresses each have an owner that is a chain of `pointers`. */
 export function dnsPointerChains({ names, pointers }: { readonly names: number; readonly pointers: number }): Bytes {
   const head = dnsHead(0x8180, { answers: 1 + names });
-  const [question, chainStart] = [12, head.length + dnsRecord("\0", 10, "").length];
+  const question = 12;
+  const chainStart = head.length + dnsRecord("\0", 10, "").length;
   const chain = Array.from({ length: pointers - 1 }, (_, at) => dnsPointer(at === 0 ? question : chainStart + 2 * (at - 1)));
   const address = dnsRecord(dnsPointer(chainStart + 2 * (chain.length - 1)), 1, "\x0a\0\0\x01");
   return fromLatin1(head + dnsRecord("\0", 10, chain.join("")) + address.repeat(names));

@@ -147,7 +147,8 @@ class HeaderReader {
       return value;
     };
     const literal = (): string => {
-      const [from, length] = [at, integer(127)];
+      const from = at;
+      const length = integer(127);
       at += length;
       return (decodeHeaders(Buffer.concat([Uint8Array.of(1), block.subarray(from, at)]))[0] as Header)[1];
     };

@@ -33,7 +33,9 @@ const record = (type: number, body: Part) => joined([type, 3, 3], sized(body));
 const shown = ({ chain }: Disguise) => message(11, joined([0], sized(joined(...chain.map((link) => joined([0], sized(link)))))));
 const signed = ({ key }: Disguise, content: Uint8Array) => joined([4, 3], sized(sign("sha256", content, key)));
 
-const [changeCipherSpec, handshake, applicationData] = [20, 22, 23];
+const changeCipherSpec = 20;
+const handshake = 22;
+const applicationData = 23;
 /** ECDHE-ECDSA-AES128-GCM-SHA256 */
 const suite = [0xc0, 0x2b];
 /** The extension of RFC 5746. */
@@ -77,7 +79,9 @@ export function forgeriesOf(holder: CertificateWithKey, key: string): Record<str
 
 /** Resolves when the client sends application data. Rejects if it gives up. */
 export async function poseAsServer(stream: ByteStream, disguise: Disguise): Promise<void> {
-  const [hello, ownRandom, exchange] = [await nextRecord(stream, handshake), randomBytes(32), createECDH("prime256v1")];
+  const hello = await nextRecord(stream, handshake);
+  const ownRandom = randomBytes(32);
+  const exchange = createECDH("prime256v1");
   const randoms = joined(hello.subarray(6, 38), ownRandom);
   const share = joined(shareHead, exchange.generateKeys());
   const messages = joined(
@@ -98,7 +102,8 @@ export async function poseAsServer(stream: ByteStream, disguise: Disguise): Prom
 
 /** Sends `request`, and resolves when the server answers it. Rejects if the server gives up. */
 export async function poseAsClient(stream: ByteStream, disguise: Disguise, request: string): Promise<void> {
-  const [ownRandom, exchange] = [randomBytes(32), createECDH("prime256v1")];
+  const ownRandom = randomBytes(32);
+  const exchange = createECDH("prime256v1");
   const hello = message(1, joined([3, 3], ownRandom, [0], sized(suite), [1, 0], sized(joined(abilities, renegotiation))));
   stream.write(record(handshake, hello));
   let messages = joined();

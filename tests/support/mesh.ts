@@ -54,7 +54,8 @@ export async function believedCallers(mesh: TestMesh, port: number, served: () =
   const disguises = await disguisesOf(mesh, "web");
   const none = { ...disguises["a copy"]!, chain: [] };
   for (const [name, disguise] of Object.entries({ ...disguises, none })) {
-    const [before, stream] = [served(), await dial(port)];
+    const before = served();
+    const stream = await dial(port);
     await poseAsClient(stream, disguise, "GET / HTTP/1.1\r\nHost: a\r\n\r\n").catch(() => {});
     stream.abort(new Error("done"));
     if (served() > before) believed.push(name);
@@ -79,7 +80,9 @@ export async function believedServers(mesh: TestMesh, service: string, call: () 
 }
 
 async function disguisesOf(mesh: TestMesh, service: string): Promise<Record<string, Disguise>> {
-  const [root, keys, thief] = [await mesh.authority(), await certificates.createKeys(), await certificates.createKeys()];
+  const root = await mesh.authority();
+  const keys = await certificates.createKeys();
+  const thief = await certificates.createKeys();
   const id = { trustDomain: root.trustDomain, datacenter: "dc1", service };
   const validity = { notBefore: Date.now() - 2 * hour, notAfter: Date.now() + hour };
   const issue = async (changes: Partial<LeafFields>, by: CertificateWithKey = root): Promise<CertificateWithKey> => {

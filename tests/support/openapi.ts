@@ -169,7 +169,8 @@ export async function tourFlaws(contract: Contract, fetch: Fetch, steps: readonl
   const fill = (text: string): string => text.replace(/\$([A-Z]+)/g, (_, name) => values[name] ?? "");
   const flaws: string[] = [];
   for (const { method, status, until, ...step } of steps) {
-    const [target, body] = [fill(step.target), fill(step.body)];
+    const target = fill(step.target);
+    const body = fill(step.body);
     const key = contract.find(method, target);
     if (key === undefined) throw new Error(`${method} ${target} is not described`);
     const headers = { "X-Consul-Token": values[target === "/v1/acl/logout" ? "SECRET" : "ROOT"] ?? "" };
@@ -193,7 +194,8 @@ export async function tourFlaws(contract: Contract, fetch: Fetch, steps: readonl
 
 function remember(values: Record<string, string>, body: string): void {
   const field = (name: string) => new RegExp(`"${name}": ?"([^"]+)"`).exec(body)?.[1];
-  const [id, secret] = [field("AccessorID") ?? field("ID"), field("SecretID")];
+  const id = field("AccessorID") ?? field("ID");
+  const secret = field("SecretID");
   Object.assign(values, id && { ID: id }, secret && { SECRET: secret, ROOT: values["ROOT"] ?? secret });
 }
 

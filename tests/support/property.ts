@@ -8,7 +8,8 @@ import * as fc from "./fast-check.ts";
 const requested = process.env["PROPERTY_SEED"] ?? "20261120";
 if (requested !== "random") fc.configureGlobal({ ...fc.readConfigureGlobal(), seed: Number(requested) });
 
-const [surrogateFirst, surrogates] = [0xd800, 0x800];
+const surrogateFirst = 0xd800;
+const surrogates = 0x800;
 
 /**
  * Any Unicode character, as the `unit` of a string. The unit "binary" has the same values, but

@@ -179,7 +179,8 @@ export class Replay {
     const recorded = new Headers(exchange.headers);
     const names = new Set([...recorded.keys(), ...[...response.headers.keys()].filter((name) => name.startsWith("x-consul-"))]);
     for (const name of names) {
-      const [theirs, ours] = [recorded.get(name), response.headers.get(name)];
+      const theirs = recorded.get(name);
+      const ours = response.headers.get(name);
       if (varyingHeaders.test(name) ? (theirs === null) !== (ours === null) : theirs !== ours)
         this.#found.push({ path: `${step}: headers.${name}`, recorded: theirs, live: ours });
     }

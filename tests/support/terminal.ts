@@ -39,7 +39,8 @@ function spawnIsolated(test: TestContext, command: readonly string[]) {
 /** A shell that reads its commands from a pipe. Returns the function that runs one. */
 function openPipedShell(test: TestContext): (command: string) => Promise<Outcome> {
   const shell = spawnIsolated(test, ["bash"]);
-  let [stdout, stderr] = ["", ""];
+  let stdout = "";
+  let stderr = "";
   shell.stdout.setEncoding("utf8").on("data", (text) => (stdout += text));
   shell.stderr.setEncoding("utf8").on("data", (text) => (stderr += text));
 

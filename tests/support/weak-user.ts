@@ -28,7 +28,8 @@ export interface Directories {
 
 export function createDirectories(): Directories {
   const top = temporaryFolder();
-  const [data, vault] = [join(top, "data"), join(top, "vault")];
+  const data = join(top, "data");
+  const vault = join(top, "vault");
   const secret = join(vault, "secret");
   chmodSync(top, 0o755);
   mkdirSync(data);

@@ -12,7 +12,8 @@ import { waitFor } from "./wait-limit.ts";
 
 const found = findWine();
 const installation = "path" in found ? dirname(found.path) : "";
-const [loader, server] = [join(installation, "usr/lib/wine/wine64"), join(installation, "usr/lib/wine/wineserver")];
+const loader = join(installation, "usr/lib/wine/wine64");
+const server = join(installation, "usr/lib/wine/wineserver");
 
 /** The options of a test that needs Wine. */
 export const needsWine = { skip: "missing" in found && found.missing };

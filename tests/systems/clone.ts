@@ -12,7 +12,8 @@ const skippedShareMax = 0.03;
  * `settings` are those of Git. Returns the clone's path.
  */
 export function cloneBelow(parent: string, settings: readonly string[] = []): string {
-  const [origin, clone] = [temporaryFolder(), join(parent, "Ann Lee/proconsul")];
+  const origin = temporaryFolder();
+  const clone = join(parent, "Ann Lee/proconsul");
   const git = (...args: string[]) => execFileSync("git", args, { cwd: origin, stdio: "pipe" });
   git("init");
   git(`--work-tree=${root}`, "add", "--all");

@@ -99,7 +99,8 @@ it(`a Windows server with two Linux servers and TLS loses no acknowledged write 
   const allPorts = (await portsFor(3)) as [Ports, Ports, Ports];
   const cluster = { authority: await testAuthority(), allPorts };
   const windows = await createWindowsServer(cluster, allPorts[0]);
-  let [present, absent] = [await createLinuxServer(cluster, allPorts[1]), await createLinuxServer(cluster, allPorts[2])];
+  let present = await createLinuxServer(cluster, allPorts[1]);
+  let absent = await createLinuxServer(cluster, allPorts[2]);
   let [killAbsent, ...kills] = await Promise.all([absent.start(), windows.start(), present.start()]);
   for (const { http } of allPorts)
     await until<{ Servers: { Voter: boolean }[] }>(

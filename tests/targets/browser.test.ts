@@ -67,7 +67,8 @@ describe("an agent in a browser", () => {
 
   it("an agent on IndexedDB locks out a second tab, which sees every write after the first tab closes", needsChromium, () =>
     inProfile(async (openTab) => {
-      const [first, second] = [await openTab(), await openTab()];
+      const first = await openTab();
+      const second = await openTab();
       const begun = performance.now();
       const agent = await startKept(first);
       await printFigures(first, {

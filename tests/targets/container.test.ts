@@ -47,10 +47,8 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
 
   for (const words of [["agent"], ["consul", "agent"]])
     it(`docker-entrypoint.sh gives \`${words.join(" ")}\` the data and config volumes and CONSUL_LOCAL_CONFIG`, async (test) => {
-      const [data, config] = [
-        folderWith({ foreign: "", "raft.tar.gz": "", "proconsul.env": "", "acl-tokens.json": "{}" }),
-        folderWith({ "web.hcl": 'service { name = "web" }' }),
-      ];
+      const data = folderWith({ foreign: "", "raft.tar.gz": "", "proconsul.env": "", "acl-tokens.json": "{}" });
+      const config = folderWith({ "web.hcl": 'service { name = "web" }' });
       const container = await Container.run(test, {
         machine,
         command: [...words, "-client", "0.0.0.0"],

@@ -158,7 +158,8 @@ const kindOf = (error: Error & { code?: string }) => (error.code === "unavailabl
 
 async function observe([send, origin]: (typeof callers)[number], exchange: Exchange) {
   const { request, size, redirect, path } = exchange;
-  const [controller, seen] = [new AbortController(), []];
+  const controller = new AbortController();
+  const seen: unknown[] = [];
   running = { exchange, seen, controller };
   if (exchange.end === "abort-before") controller.abort(new RangeError());
   const headers = exchange.headers.map((line) => line.split(":") as [string, string]);

@@ -50,7 +50,8 @@ describe("the built proconsul/fetch", () => {
 
   it("proconsul/fetch in a Worker skips a dead instance and follows a redeployment with one shared client", async () => {
     using site = createSite(agent.url!);
-    const [first, dead] = [await site.start("origin", "first"), await site.start("origin", "dead")];
+    const first = await site.start("origin", "first");
+    const dead = await site.start("origin", "dead");
     dead.kill();
     await using workerd = await startWorker(`const consul = createClient("${agent.url}");
 export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathname).catch(({ code }) => new Response(code)) };`);

@@ -43,7 +43,8 @@ describe("a fresh clone", () => {
     ["deno task start", ["deno"]],
   ] as const)
     it(`\`${typed}\` in a fresh clone starts an agent with the web UI and removes no package`, async () => {
-      const [cwd, env] = [freshClone(), shellWith(...programs)];
+      const cwd = freshClone();
+      const env = shellWith(...programs);
       const unsaved = join(cwd, "node_modules/unsaved");
       mkdirSync(unsaved, { recursive: true });
       writeFileSync(join(unsaved, "package.json"), '{"name": "unsaved", "version": "1.0.0"}');

@@ -32,11 +32,13 @@ const withoutShrinking = { endOnFailure: true };
 
 async function begin(test: Cleanup, attacker: Attacker) {
   const cluster = await startCluster(test);
-  const [token, certificate] = [await attacker.token(cluster), await cluster.authority.issue({ role: "client" })];
+  const token = await attacker.token(cluster);
+  const certificate = await cluster.authority.issue({ role: "client" });
   const connect = () => new RpcClient({ ...runtime, streams: { ...runtime.streams, connect: () => dial(cluster, certificate) } });
   const rpc = connect();
   test.after(() => rpc.close());
-  const [catalog, hidden] = [await plantCatalog(cluster), await plantPrivate(cluster)];
+  const catalog = await plantCatalog(cluster);
+  const hidden = await plantPrivate(cluster);
   const secrets = [
     ...cluster.rows().flatMap(({ secret }) => (secret && secret !== token && secret !== "anonymous" ? [secret] : [])),
     ...[gossipKey, marks.private, btoa(JSON.stringify(marks.private))],
@@ -154,7 +156,8 @@ export async function learnsNothingHidden(test: Cleanup, attacker: Attacker): Pr
   for (const request of requested) responses.push(await send(request));
   for (const rows of unreadable) await rows.remove();
   for (const [at, request] of requested.entries()) {
-    const [present, absent] = [comparable(request, responses[at]!), comparable(request, await send(request))];
+    const present = comparable(request, responses[at]!);
+    const absent = comparable(request, await send(request));
     assert.equal(present, absent, `${JSON.stringify(request)} gave\n${present}\nand without the hidden rows\n${absent}`);
   }
   const succeeded = new Set(requested.filter((_, at) => responses[at]!.isOk).map(({ operation }) => operation));

@@ -92,10 +92,8 @@ function messagesOf(
   const meta = encodeTags({ ...tags, id: ids[id] });
   return claims.map((claim, at) => {
     const time = 100 * (serial + 1) + 10 * at;
-    const [about, from] = [
-      { node, incarnation: time },
-      { address, port: 8301 },
-    ];
+    const about = { node, incarnation: time };
+    const from = { address, port: 8301 };
     if (claim === "alive") return encodeMessage({ kind: "alive", ...about, ...from, meta, version: consulProtocolVersions });
     if (claim === "pruned")
       return encodeMessage({ kind: "user", payload: encodeSerf({ kind: "leave", time, node, prune: true }) });
@@ -125,7 +123,8 @@ function attack(told: readonly Lie[], keys: readonly Bytes[]) {
     });
     const send = (to: Address, message: Bytes): void =>
       socket.send(to, packPacket([message], { checksum: false, compress: false, sealer }));
-    const [planted, group] = [rows(), voters()];
+    const planted = rows();
+    const group = voters();
     const changes: Change[] = [];
     let before = planted;
     async function observe(duration: number, step: number): Promise<void> {

@@ -15,7 +15,8 @@ export interface Planted {
  * "link" is only in the catalog, on the client's node and on the external node "disk".
  */
 export async function plantCatalog({ server, client }: Cluster): Promise<Planted> {
-  const [Meta, Notes] = [{ mark: marks.catalog }, marks.catalog];
+  const Meta = { mark: marks.catalog };
+  const Notes = marks.catalog;
   const Check = { TTL: "1h", Status: "warning", Notes };
   const link = {
     Service: { Service: "link", Meta, Tags: [Notes] },

@@ -58,7 +58,8 @@ describe("three servers and a client", () => {
       return response.body.trim();
     };
     const createSession = async (): Promise<string> => JSON.parse(await put("/v1/session/create", '{"NodeChecks": []}')).ID;
-    const [holder, contender] = [await createSession(), await createSession()];
+    const holder = await createSession();
+    const contender = await createSession();
     assert.equal(await put(`/v1/kv/lock?acquire=${holder}`, "holder"), "true");
     await client.retryConsul(["kv", "put", "before", "1"]);
 

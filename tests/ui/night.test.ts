@@ -203,7 +203,8 @@ describe("the web UI on a cluster with 40 services", needsChromium, () => {
   it("the web UI survives the loss of the leader, the quorum and its own agent, and reconnects", async () => {
     const { group } = site;
     const leader = await group.leader();
-    const [own, other] = [group.others(leader)[0]!, group.others(leader)[1]!];
+    const own = group.others(leader)[0]!;
+    const other = group.others(leader)[1]!;
     await visit(site.url("nodes?q=consul", own.agent), {}, async (page) => {
       const leading = page.locator("tr", { hasText: "Leader" });
       await sees(leading, leader.name);

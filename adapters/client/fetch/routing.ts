@@ -137,7 +137,8 @@ function compileMatch(match: Match): (request: RoutedRequest) => boolean {
   const path = compileValue({ Exact: fold(PathExact), Prefix: fold(PathPrefix), Regex: PathRegex });
   const named = (list: readonly ValueMatch[] | undefined) =>
     (list ?? []).map((each) => ({ name: each.Name ?? "", test: compileValue(each) }));
-  const [headers, parameters] = [named(Header), named(QueryParam)];
+  const headers = named(Header);
+  const parameters = named(QueryParam);
   return (request) => {
     const { url, method } = request;
     if (!path(fold(url.pathname)) || (Methods?.length && !Methods.includes(method))) return false;

@@ -215,10 +215,13 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
   socket.on("data", (piece) => {
     bytes = Buffer.concat([bytes, piece]);
     if (duplex.writableLength === 0) controlFrames = 0;
-    let [from, at] = [0, 0];
+    let from = 0;
+    let at = 0;
     while (at + frameHeaderBytes <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
-      const [type, flags, id] = [bytes[at + 3], bytes[at + 4]!, bytes.readUInt32BE(at + 5) & 0x7fffffff];
+      const type = bytes[at + 3];
+      const flags = bytes[at + 4]!;
+      const id = bytes.readUInt32BE(at + 5) & 0x7fffffff;
       if (length > frameBytesMax || type === frameType.pushPromise || (id > 0 && id % 2 === 0)) return void socket.destroy();
       const end = at + frameHeaderBytes + length;
       if (end > bytes.length) break;

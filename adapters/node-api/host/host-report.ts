@@ -47,7 +47,9 @@ async function memoryReport(): Promise<HostReport["memory"]> {
   const pairs = pairsOf(await read("/proc/meminfo"), ":");
   const count = (name: string): number => Number.parseInt(pairs.get(name) ?? "0", 10) || 0;
   const bytes = (name: string): number => count(name) * 1024;
-  const [total, free, buffers] = [bytes("MemTotal") || os().totalmem(), bytes("MemFree") || os().freemem(), bytes("Buffers")];
+  const total = bytes("MemTotal") || os().totalmem();
+  const free = bytes("MemFree") || os().freemem();
+  const buffers = bytes("Buffers");
   const cached = bytes("Cached") + bytes("SReclaimable");
   const used = total - free - buffers - cached;
   return {
@@ -193,7 +195,8 @@ const fileSystems: ReadonlyMap<number, string> = new Map([
 
 async function diskReport(path: string): Promise<HostReport["disk"]> {
   const { type, bsize, blocks, bfree, bavail, files, ffree } = await fs().promises.statfs(path);
-  const [free, used] = [bavail * bsize, (blocks - bfree) * bsize];
+  const free = bavail * bsize;
+  const used = (blocks - bfree) * bsize;
   return {
     path,
     fstype: process.platform === "linux" ? (fileSystems.get(type) ?? type.toString(16)) : "",

@@ -97,7 +97,8 @@ export class FrameFloodDetector {
   }
 
   #beginFrame(): void {
-    const [type, flags] = [this.#head.readUInt8(3), this.#head.readUInt8(4)];
+    const type = this.#head.readUInt8(3);
+    const flags = this.#head.readUInt8(4);
     this.#left = this.#head.readUIntBE(0, 3);
     if (this.#left > frameBytesMax) this.#fail(`a frame has more than ${frameBytesMax} bytes`);
     if (type === frameType.resetStream) {

@@ -200,7 +200,8 @@ export class ServerStream implements Http2ServerStream {
 export function headersObject(headers: Http2Headers): OutgoingHttpHeaders {
   const object: Record<string, string | string[]> = Object.create(null);
   for (let at = 0; at < headers.length; at += 2) {
-    const [name, value] = [headers[at] as string, headers[at + 1] as string];
+    const name = headers[at] as string;
+    const value = headers[at + 1] as string;
     const earlier = object[name];
     object[name] = earlier === undefined ? value : [earlier, value].flat();
   }

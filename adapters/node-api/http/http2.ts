@@ -29,7 +29,9 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 /** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
 const sessionMegabytesMax = 512;
 /** The memory of a session, of a stream with a request that waits, and of one of its headers. */
-const [sessionBytes, streamBytes, headerBytes] = [96 * 1024, 16 * 1024, 128];
+const sessionBytes = 96 * 1024;
+const streamBytes = 16 * 1024;
+const headerBytes = 128;
 /** A connection ends when its refused streams have cost so much more than its accepted ones. */
 const refusedBytesMax = 8 * 1024 * 1024;
 /**
@@ -324,7 +326,8 @@ class Link<Session extends NodeSession> {
     while (!this.#isClosing && this.#duplex.readableLength >= this.#duplex.readableHighWaterMark) {
       // A session may wait with its input until it can write.
       await this.#drained;
-      const [drained, length] = [this.#drained, this.#duplex.readableLength];
+      const drained = this.#drained;
+      const length = this.#duplex.readableLength;
       if (this.#isClosing || length === 0) return;
       const wanted = new Promise<void>((resolve) => {
         this.#whenWanted = resolve;

@@ -62,7 +62,8 @@ export function rebindWithReusePort(library: CLibrary, chosenPort: number, at: A
 
 /** The UDP socket of this process that is bound to `address`, or -1. node:dgram does not tell. */
 function descriptorOf(library: CLibrary, address: Uint8Array): number {
-  const [found, type] = [new Uint8Array(address.length), new Int32Array(1)];
+  const found = new Uint8Array(address.length);
+  const type = new Int32Array(1);
   for (let descriptor = 0; descriptor < descriptorsMax; descriptor++) {
     if (library.getsockname(descriptor, found, Int32Array.of(found.length)) === -1 || !equalBytes(found, address)) continue;
     library.getsockopt(descriptor, socketLevel, socketType, type, Int32Array.of(4));

@@ -104,7 +104,8 @@ export function lockDirectory(directory: string, options: LockOptions): Promise<
 /** Rejects like {@link lockDirectory}, but changes nothing. */
 export function requireUnlocked(directory: string, fileSystem: FileSystem): Promise<void> {
   return withDirectory(directory, { fileSystem }, async (target) => {
-    const [found, own] = [await readLockState(target), {}];
+    const found = await readLockState(target);
+    const own = {};
     const conflict = found.conflict ?? (await takeFileLock(target, own, found, { creates: false }));
     await close(own);
     if (conflict !== undefined) throw conflict;

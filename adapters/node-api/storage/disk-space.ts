@@ -36,7 +36,8 @@ export function diskSpaceMeter({ root, log, snapshots }: Folders): (() => Promis
     const space = await measureFileSystem(log).catch((error: unknown) =>
       errnoOf(error) === "ENOENT" ? measureFileSystem(root) : Promise.reject(error),
     );
-    const [logSizes, snapshotSizes] = [await sizesIn(log), await sizesIn(snapshots)];
+    const logSizes = await sizesIn(log);
+    const snapshotSizes = await sizesIn(snapshots);
     listed = [logSizes, snapshotSizes];
     const errorMax = differenceOf(logBefore, logSizes) + differenceOf(snapshotsBefore, snapshotSizes);
     return { space, logSizes, snapshotSizes, errorMax };

@@ -85,7 +85,9 @@ function tryLockWithKernel32(path: string): FileLock | undefined {
     LockFile: { parameters: ["isize", "u32", "u32", "u32", "u32"], result: "i32" },
     CloseHandle: { parameters: ["isize"], result: "i32" },
   });
-  const [genericWrite, shareReadWrite, openExisting] = [0x4000_0000, 3, 3];
+  const genericWrite = 0x4000_0000;
+  const shareReadWrite = 3;
+  const openExisting = 3;
   const name = Buffer.from(`${toNamespacedPath(path)}\0`, "utf16le");
   const handle = CreateFileW(name, genericWrite, shareReadWrite, null, openExisting, 0, null);
   if (Number(handle) === -1) return undefined;

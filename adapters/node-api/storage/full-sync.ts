@@ -10,7 +10,9 @@ const threads = lazyBuiltin<typeof import("node:worker_threads")>("node:worker_t
 const util = lazyBuiltin<typeof import("node:util")>("node:util");
 
 /** The values of F_FULLFSYNC, EINTR and ENOTSUP on macOS. */
-const [fullSync, interrupted, notSupported] = [51, 4, 45];
+const fullSync = 51;
+const interrupted = 4;
+const notSupported = 45;
 const attemptsMax = 100;
 
 /** Answers each descriptor with 0 or an error number. Bun's foreign calls block their thread. */
@@ -29,7 +31,8 @@ parentPort.on("message", (descriptor) => {
 /** Returns an `open` whose handles flush the drive's cache at each sync, or else reject. */
 export function withFullSync(open: typeof promises.open, library = "/usr/lib/libSystem.B.dylib"): typeof promises.open {
   // Only Raft uses datasync. With a thread of its own, it does not wait behind many small files.
-  const [flushForRaft, flush] = [createFlusher(library), createFlusher(library)];
+  const flushForRaft = createFlusher(library);
+  const flush = createFlusher(library);
   return async (path, flags, mode) => {
     const handle = await open(path, flags, mode);
     // fsync comes first, so that a large file does not hold up the thread. As in Go, it is also

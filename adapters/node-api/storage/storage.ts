@@ -144,7 +144,8 @@ class DirectoryClaim {
   }
 
   async #attempt(): Promise<void> {
-    const [root, fileSystem] = [this.#root, this.#fileSystem];
+    const root = this.#root;
+    const fileSystem = this.#fileSystem;
     const { clock, logger } = this.#options;
     // The lock comes before this error, because it may say that another agent uses the directory.
     const unmade = await makeDurableDirectory(fileSystem, root).catch((error: unknown) =>

@@ -19,7 +19,10 @@ const demandPerGarbage = 2;
 export function garbageLimiter(memory: Memory): DemandListener {
   const limits = memory.limits();
   const garbageMax = memoryShareBytes("garbage", limits);
-  let [demand, uncollected, live, wasFull] = [0, 0, 0, false];
+  let demand = 0;
+  let uncollected = 0;
+  let live = 0;
+  let wasFull = false;
   return (length, isFull) => {
     demand += length;
     wasFull ||= isFull;

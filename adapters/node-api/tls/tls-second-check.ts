@@ -31,7 +31,8 @@ export async function reverifyPeer(socket: TLSSocket, authorities: readonly stri
   const path = findTrustPath(chainOf(socket), authorities);
   if (path === undefined) throw new Error(unknownAuthorityText);
   for (const link of path) {
-    const [start, end] = [Date.parse(link.validFrom), Date.parse(link.validTo)];
+    const start = Date.parse(link.validFrom);
+    const end = Date.parse(link.validTo);
     if (!(start <= now)) throw new Error(certificateValidityText(now, "before", start));
     if (!(now <= end)) throw new Error(certificateValidityText(now, "after", end));
   }

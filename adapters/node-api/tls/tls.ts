@@ -23,7 +23,8 @@ const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 const handshakeTimeoutDefault: Millis = 5_000;
 
 /** The memory of TLS on one connection, and what the peer's messages may add in the handshake. */
-const [sessionBytes, handshakeBytes] = [48 * 1024, 128 * 1024];
+const sessionBytes = 48 * 1024;
+const handshakeBytes = 128 * 1024;
 
 export interface ClientTlsOptions extends TlsOptions {
   /** `serverName` is only sent, because `rejectReason` checks the names. */
@@ -178,7 +179,8 @@ function withValidityTimes(error: unknown, shown: CertificateDates | undefined, 
   const code = errnoOf(error);
   if (code !== "CERT_NOT_YET_VALID" && code !== "CERT_HAS_EXPIRED") return error;
 
-  const [start, end] = [Date.parse(shown?.valid_from ?? ""), Date.parse(shown?.valid_to ?? "")];
+  const start = Date.parse(shown?.valid_from ?? "");
+  const end = Date.parse(shown?.valid_to ?? "");
   if (now < start) return new Error(certificateValidityText(now, "before", start));
   if (now > end) return new Error(certificateValidityText(now, "after", end));
   return new Error(certificateValidityText(now, code === "CERT_HAS_EXPIRED" ? "after" : "before", Number.NaN));

@@ -32,7 +32,8 @@ export function validateKeyUsage(
   if (isLeaf && keyUsage && !AsnConvert.parse(keyUsage, asn.KeyUsage).toJSON().includes("digitalSignature"))
     return "its keyUsage lacks digitalSignature. Add that, or leave keyUsage out";
 
-  const [extended, netscape] = [extension(asn.id_ce_extKeyUsage), extension(netscapeType)];
+  const extended = extension(asn.id_ce_extKeyUsage);
+  const netscape = extension(netscapeType);
   const stated: readonly string[] = extended ? AsnConvert.parse(extended, asn.ExtendedKeyUsage) : [];
   for (const side of sides) {
     if (stated.includes(anyPurpose) && !stated.includes(purposes[side]))

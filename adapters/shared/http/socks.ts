@@ -7,9 +7,12 @@ import { concat, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 
 const version = 5;
-const [noCredentials, byPassword] = [0, 2];
+const noCredentials = 0;
+const byPassword = 2;
 const connect = 1;
-const [ipv4, name, ipv6] = [1, 3, 4];
+const ipv4 = 1;
+const name = 3;
+const ipv6 = 4;
 const textBytesMax = 255;
 
 /** Replies of RFC 1928, section 6, in the words of Go's SOCKS client. */

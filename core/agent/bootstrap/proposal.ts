@@ -175,7 +175,8 @@ class QuorumRequest {
     const { length } = this.#options.attempt.servers;
     // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
     if (this.#message.kind === "enroll") return this.#responses.size === length;
-    let [wanted, behind] = [0, 0];
+    let wanted = 0;
+    let behind = 0;
     for (const { kind } of this.#responses.values()) {
       if (kind === "refused") return true;
       if (kind === responseKinds[this.#message.kind]) wanted++;

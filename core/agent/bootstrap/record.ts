@@ -70,11 +70,14 @@ export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   const content = file.subarray(checksumBytes);
   if (new DataView(file.buffer, file.byteOffset, file.length).getUint32(0) !== crc32(content)) return undefined;
   const { highest: rawHighest, claimed: rawClaimed, enrollment: rawEnrollment } = fieldsOf(tryDecode(content)?.value);
-  const [highest, claimed] = [readNumber(rawHighest), asNodeIdList(rawClaimed, serversMax)];
+  const highest = readNumber(rawHighest);
+  const claimed = asNodeIdList(rawClaimed, serversMax);
   if (highest === undefined || claimed === undefined) return undefined;
   if (rawEnrollment === undefined) return { highest, claimed, enrollment: undefined };
   const { attempt: rawAttempt, promised: rawPromised, accepted: rawAccepted } = fieldsOf(rawEnrollment);
-  const [attempt, promised, accepted] = [readAttempt(rawAttempt), readBallot(rawPromised), readAcceptedProposal(rawAccepted)];
+  const attempt = readAttempt(rawAttempt);
+  const promised = readBallot(rawPromised);
+  const accepted = readAcceptedProposal(rawAccepted);
   if (attempt === undefined || promised === undefined) return undefined;
   if (rawAccepted !== undefined && accepted === undefined) return undefined;
   return { highest, claimed, enrollment: { attempt, promised, accepted } };

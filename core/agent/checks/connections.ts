@@ -91,7 +91,8 @@ const servingStatuses = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"]
 
 /** Reads field 1 of the answer, and skips all others. Protocol Buffers leave out a zero. */
 function servingStatus(body: Bytes): number {
-  let [at, status] = [5, 0];
+  let at = 5;
+  let status = 0;
   const readVarint = (): number => {
     let value = 0;
     for (let scale = 1; at < body.length; scale *= 128) {

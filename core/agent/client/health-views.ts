@@ -251,7 +251,8 @@ export class HealthViews {
   async #serve(entry: Entry, request: HealthRequest, { minIndex, wait, cancel }: BlockingOptions): Promise<CachedResult<object>> {
     const { clock, random, config, send } = this.#options;
     const { view, ended } = entry;
-    const [begun, duration] = [clock.monotonic(), effectiveWait(config(), wait)];
+    const begun = clock.monotonic();
+    const duration = effectiveWait(config(), wait);
     const deadline = begun + withJitter(random, duration);
     this.#touch(entry);
     if (!(await this.#waitForIndex(entry, { minIndex: 0, deadline: begun + snapshotTimeout, cancel })))

@@ -99,7 +99,8 @@ export class MaterializedView {
     const rows = this.#staged ?? (index === 0 ? this.#shown.clone() : this.#shown);
     for (const { node, id, encoded } of changes) {
       const key = caseInsensitiveKey(node, id);
-      const [old, row] = [rows.get(key), encoded && rowOf(encoded, peerView.#shown.get(key))];
+      const old = rows.get(key);
+      const row = encoded && rowOf(encoded, peerView.#shown.get(key));
       if (old !== undefined) this.#letGo(old);
       if (row === undefined) rows.delete(key);
       else rows.set(key, row);

@@ -166,7 +166,8 @@ export class ServerMonitor {
       this.#endReads(ages, sentAt - this.#currentAt >= 2 * holdTimeout());
     }
     // One check begins exactly when the reads are due to fail.
-    const [nextAt, failsAt] = [begun + checkInterval, this.#currentAt + 2 * holdTimeout()];
+    const nextAt = begun + checkInterval;
+    const failsAt = this.#currentAt + 2 * holdTimeout();
     this.#checkAfter((this.#probesAll && failsAt > begun ? Math.min(nextAt, failsAt) : nextAt) - clock.monotonic());
   }
 

@@ -280,7 +280,8 @@ export class StaleViews {
   #metaOf(from: Pick<StaleView, "token" | "view" | "contactAt" | "lastContact">): ReadMeta | undefined {
     const { token, view, contactAt, lastContact } = from;
     const { clock, config } = this.#options;
-    const [{ acl, dns }, now] = [config(), clock.monotonic()];
+    const { acl, dns } = config();
+    const now = clock.monotonic();
     const { grants, confirmedAt = 0 } = this.#tokens.get(token) ?? {};
     const age = now - contactAt;
     if (grants === undefined || age >= this.#ageMax || age + lastContact > dns.maxStale) return undefined;
@@ -313,7 +314,8 @@ export class StaleViews {
   }
 
   #put(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
-    const [key, tags] = [keyOf(token, datacenter, query), tagsOf(query)];
+    const key = keyOf(token, datacenter, query);
+    const tags = tagsOf(query);
     for (const old of this.#byService.get(key)?.values() ?? []) if (tags === "" || tags === old.tags) this.#end(old);
     // One service must not take the place of all others.
     if (view.size === 0 || view.bytes > this.#options.bytesMax / 2 || !this.#tokens.has(token)) view.release();
@@ -321,7 +323,9 @@ export class StaleViews {
   }
 
   #add(token: string, datacenter: string, query: HealthQuery, view: MaterializedView, lastContact: Millis): void {
-    const [key, tags, contactAt] = [keyOf(token, datacenter, query), tagsOf(query), this.#options.clock.monotonic()];
+    const key = keyOf(token, datacenter, query);
+    const tags = tagsOf(query);
+    const contactAt = this.#options.clock.monotonic();
     const stale = { token, datacenter, key, tags, view, rendered: new Set<string>(), renderedBytes: 0, contactAt, lastContact };
     // The encoded responses of the whole service are older for these tags.
     const whole = this.#byService.get(key)?.get("");

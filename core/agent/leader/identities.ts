@@ -217,6 +217,7 @@ function fits(claim: Claim, holder: Claim): boolean {
 
 export function isSameHost(one: string, other: string): boolean {
   if (one === other) return true;
-  const [left, right] = [parseIp(one), parseIp(other)];
+  const left = parseIp(one);
+  const right = parseIp(other);
   return left !== undefined && right !== undefined && formatIp(left) === formatIp(right);
 }

@@ -161,7 +161,8 @@ export class AntiEntropy {
     if (this.#hasNews) return;
     this.#hasNews = true;
     const { random, clock } = this.#options;
-    const [now, interval] = [clock.monotonic(), newsStagger * this.#scale()];
+    const now = clock.monotonic();
+    const interval = newsStagger * this.#scale();
     this.#newsAt = Math.max(this.#newsAt + interval, now - (newsBurstMax - 1) * interval);
     const stagger = interval === newsStagger ? 0 : randomBetween(random, 0, interval - newsStagger);
     const delay = Math.max(0, this.#newsAt - now) + stagger;
@@ -408,7 +409,8 @@ export class AntiEntropy {
         alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error),
       );
     const entry = removed.get(id);
-    const [token, agentToken] = [this.#tokenOf(entry), this.#tokenOf(undefined)];
+    const token = this.#tokenOf(entry);
+    const agentToken = this.#tokenOf(undefined);
     let denial = await removeWith(token);
     // The token may have ended with its service.
     if (denial !== undefined && entry !== undefined && token !== agentToken && (await this.#ownerOf(entry)) === "same")
@@ -460,7 +462,8 @@ export class AntiEntropy {
     const batches: string[][] = [];
     const open = new Map<string, { readonly ids: string[]; bytes: number }>();
     for (const entry of this.#outOfSyncChecks(ids)) {
-      const [token, bytes] = [this.#tokenOf(entry), sizeOf(entry.check)];
+      const token = this.#tokenOf(entry);
+      const bytes = sizeOf(entry.check);
       let batch = open.get(token);
       if (batch === undefined || batch.bytes + bytes > batchBytesMax) {
         batch = { ids: [], bytes: 0 };

@@ -115,7 +115,8 @@ export class AddressDiscovery {
 
   /** However often a provider reports changes, it is asked at most once a second for them. */
   #watch(followed: Followed): void {
-    let [changed, working] = [false, false];
+    let changed = false;
+    let working = false;
     const work = async (): Promise<void> => {
       working = true;
       while (changed && !this.#stopping.aborted) {

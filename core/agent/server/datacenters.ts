@@ -167,7 +167,8 @@ export class DatacenterRouter {
     };
     const away = new Map([...trips.keys()].map((datacenter) => [datacenter, median(datacenter)]));
     const apart = (left: string, right: string): number => {
-      const [first, second] = [away.get(left) as number, away.get(right) as number];
+      const first = away.get(left) as number;
+      const second = away.get(right) as number;
       return first === second ? 0 : first - second;
     };
     // The names are sorted first. Sorting is stable, so datacenters at the same distance stay

@@ -42,7 +42,8 @@ const logShareBytesMax = 64 * mebibyte;
 const snapshotMarginBytes = mebibyte;
 const deletionReserveBytes = 2 * mebibyte;
 /** Sessions and locks may add this much, and this share of the state, while growth is refused. */
-const [lockReserveBytes, lockReserveShare] = [256 * 1024, 1 / 16];
+const lockReserveBytes = 256 * 1024;
+const lockReserveShare = 1 / 16;
 const smallCommandBytesMax = 8 * 1024;
 /** The share of a file system for the KV history, and for the change log. */
 const pastShare = 1 / 64;
@@ -149,7 +150,8 @@ export class DiskBudget {
     const { growth, compaction, log } = this.#deciding;
     if (growth === undefined || compaction === undefined || log === undefined) return command;
     const { catalog, stateBytes, pendingBytes } = this.#options;
-    const [state, pending] = [stateBytes(), pendingBytes()];
+    const state = stateBytes();
+    const pending = pendingBytes();
     const missing = missingToGrow(growth, state + pending + bytes);
     if (command.kind === "restoreChunk") {
       if (missing > 0) throw this.#refuse(growth, missing, `for the rest of the snapshot. ${restoreRemedy}`);
@@ -185,7 +187,8 @@ export class DiskBudget {
     metrics.gauge("disk.needed_bytes").set(disk.neededBytes);
 
     const state = diskState(disk);
-    const [free, needed] = [inMebibytes(disk.freeBytes), inMebibytes(disk.neededBytes)];
+    const free = inMebibytes(disk.freeBytes);
+    const needed = inMebibytes(disk.neededBytes);
     this.#log.note(state, { free, needed });
     const cause = `It has ${free} of free disk space, and needs ${needed} for its log and snapshots`;
     updateBudgetWarnings(warnings, warningTypes, state, cause);
@@ -194,7 +197,8 @@ export class DiskBudget {
   /** Until a restore ends, the snapshots of the servers hold both the old state and the new one. */
   #admitRestore(command: Extract<Command, { kind: "restoreBegin" }>): Command {
     const bytes = this.#options.stateBytes() + (command.bytes ?? 0);
-    const [{ growth }, own] = [this.#deciding, this.#current()];
+    const { growth } = this.#deciding;
+    const own = this.#current();
     if (growth !== undefined && missingToGrow(growth, bytes) > 0)
       throw this.#refuse(growth, missingToGrow(growth, bytes), `to restore this snapshot. ${restoreRemedy}`);
     // A restore ends with the leadership of a server whose disk it fills.

@@ -30,7 +30,8 @@ const collectionShare = 1.5;
 /** The frozen states of slow readers may take this share beyond the budget. */
 const frozenShare = 0.5;
 /** A command is assumed to take at most so many times its size in memory, plus that of a row. */
-const [growthFactor, rowBytes] = [16, 1024];
+const growthFactor = 16;
+const rowBytes = 1024;
 /** The writes between two measurements may take this share of the budget. */
 const stepShare = 0.02;
 /** Changes of ACL records may take this share of the budget while it is full. */
@@ -40,7 +41,8 @@ const restoreCollectionShare = 0.3;
 /** It then leaves at most this share to the old generation between full collections. */
 const promotedShare = 0.05;
 /** The time between collections, in multiples of the last one's duration. */
-const [urgentSpacing, idleSpacing] = [5, 100];
+const urgentSpacing = 5;
+const idleSpacing = 100;
 const idleSpacingMin: Millis = 2000;
 
 /** These can free memory, so a refusal that follows them needs a new collection. */
@@ -216,7 +218,8 @@ export class MemoryBudget {
   #measure(): number {
     this.#unmeasured = 0;
     const used = this.#used();
-    const [share, live] = [shareOf(used, this.#budget), shareOf(this.#live, this.#budget)];
+    const share = shareOf(used, this.#budget);
+    const live = shareOf(this.#live, this.#budget);
     if (share < warningShare || share <= live) {
       this.#live = used;
       this.#isProcessFull &&= share >= warningShare;
@@ -289,7 +292,8 @@ export class MemoryBudget {
 
   /** The figures of the budget that is nearer to its end. */
   #tightest(): { readonly used: number; readonly limit: number } {
-    const [live, budget] = [this.#live, this.#budget];
+    const live = this.#live;
+    const budget = this.#budget;
     const kind = live.heap / budget.heap > live.total / budget.total ? "heap" : "total";
     return { used: live[kind], limit: budget[kind] };
   }

@@ -85,7 +85,8 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
       return term === undefined ? undefined : { kind, command, term };
     }
     case "writePiece": {
-      const [numbered, ordered] = [asNonNegativeInteger(id), asNonNegativeInteger(number)];
+      const numbered = asNonNegativeInteger(id);
+      const ordered = asNonNegativeInteger(number);
       if (numbered === undefined || ordered === undefined || !(piece instanceof Uint8Array) || piece.length > pieceBytesMax)
         return undefined;
       return { kind, id: numbered, number: ordered, piece };

@@ -16,7 +16,8 @@ import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
 /** Beyond this, the oldest are forgotten. Many go at once, because choosing them takes time. */
-const [outagesMax, forgottenAtOnce] = [1000, 100];
+const outagesMax = 1000;
+const forgottenAtOnce = 100;
 /** For {@link chooseFairly}, whose choice is never forgotten. */
 const protectedSlots = 400;
 const nameLengthMax = 256;

@@ -115,7 +115,9 @@ function partOf(shape: Shape, name: string): Shape | undefined {
 /** Makes a test of a row: it follows the path to the value, and tests the value. */
 function follow(path: readonly Shape[], match: Match, test: Test, budget: StepBudget): Test {
   return path.reduceRight((next: Test, shape, at): Test => {
-    const [name, above, convert] = [match.selector[at] as string, path[at - 1], comparable(shape)];
+    const name = match.selector[at] as string;
+    const above = path[at - 1];
+    const convert = comparable(shape);
     const passesList = shape.kind === "list" && at < path.length - 1;
     const read = (value: unknown) => {
       if (Array.isArray(value)) budget.spend(value.length);

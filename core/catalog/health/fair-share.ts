@@ -46,7 +46,8 @@ function* divide(sorted: readonly Keyed[], { from, to, depth }: Group, slots: nu
   while (keyAt(from)[depth] === keyAt(to - 1)[depth]) depth++;
   const groups: Group[] = [];
   for (let first = from; first < to; ) {
-    let [low, high] = [first + 1, to];
+    let low = first + 1;
+    let high = to;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (keyAt(middle)[depth] === keyAt(first)[depth]) low = middle + 1;

@@ -135,7 +135,8 @@ export function* rateInstances<Service extends NodeService, Check extends NodeCh
   const byId = new Map<string, RatedInstance<Service, Check>>();
   const onlyIdByName = new Map<string, string>();
   yield* visitAll(instances, (instance) => {
-    const [id, name] = [foldCase(instance.record.ID), foldCase(instance.record.Service)];
+    const id = foldCase(instance.record.ID);
+    const name = foldCase(instance.record.Service);
     byId.set(id, instance);
     onlyIdByName.set(name, onlyIdByName.has(name) ? "" : id);
   });

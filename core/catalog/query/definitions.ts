@@ -205,7 +205,8 @@ export function hasLongResult(tables: Tables, query: Query): boolean {
 export function evaluateLong(tables: Tables, query: Query, resultFilter?: ResultFilter): StreamedEvaluation | undefined {
   const { long } = definitionOf(query);
   if (long === "never" || !hasLongResult(tables, query)) return undefined;
-  const [evaluation, lowest] = [long.evaluate(tables, query, resultFilter), lowestIndex(tables)];
+  const evaluation = long.evaluate(tables, query, resultFilter);
+  const lowest = lowestIndex(tables);
   if (lowest === 0) return evaluation;
   return {
     ...evaluation,

@@ -16,7 +16,9 @@ export function outages(tables: Tables, resultFilter?: ResultFilter): Evaluation
 
 /** Rates the tables as they are at the first step. */
 export function* rateCatalog(tables: Tables, now: LeaderTime): Steps<ServicesByState> {
-  const [nodes, services, checks] = [tables.nodes.freeze(), tables.services.freeze(), tables.checks.freeze()];
+  const nodes = tables.nodes.freeze();
+  const services = tables.services.freeze();
+  const checks = tables.checks.freeze();
   const removed = outages(tables).result.map(({ service }) => service);
   const checksByNode = yield* unhealthyChecksByNode(checks.values());
   const contents = mapLazily(nodes.keys(), (key) => ({

@@ -169,7 +169,8 @@ export function* selectInstances(
   query: QueryOf<"checkedInstances">,
 ): Steps<readonly CheckServiceNode[]> {
   const matches = compileFilter(query.filter ?? "", checkServiceNodeFields, filterBudget(true));
-  const [tags, nodeMeta] = [query.tags ?? [], Object.entries(query.nodeMeta ?? {})];
+  const tags = query.tags ?? [];
+  const nodeMeta = Object.entries(query.nodeMeta ?? {});
   if (matches === undefined && tags.length + nodeMeta.length === 0) return byHealth(all, query);
   const hasTags = tagsMatcher(tags);
   const isWanted = (one: CheckServiceNode): boolean =>

@@ -107,7 +107,8 @@ function matcherOf(criteria: ServiceQuery): (instance: CheckServiceNode) => bool
   const tags = [...new Set(criteria.Tags?.map((tag) => tag.toLowerCase()))];
   const required = tags.filter((tag) => !tag.startsWith("!"));
   const banned = new Set(tags.flatMap((tag) => (tag.startsWith("!") ? [tag.slice(1)] : [])));
-  const [ofNode, ofService] = [Object.entries(criteria.NodeMeta ?? {}), Object.entries(criteria.ServiceMeta ?? {})];
+  const ofNode = Object.entries(criteria.NodeMeta ?? {});
+  const ofService = Object.entries(criteria.ServiceMeta ?? {});
   const fails = (status: string) => (criteria.OnlyPassing ? status !== "passing" : status === "critical");
   return ({ node, service, checks }) => {
     if (checks.some(({ status, checkId }) => fails(status) && !ignored.has(checkId))) return false;

@@ -44,7 +44,8 @@ export function* filterAndSortRows<Row>(
   if (away === undefined) return selected;
   const key = (row: Row): number => away.get(caseInsensitiveKey(nodeOf(row))) as number;
   return yield* sortInSteps(selected, (left, right) => {
-    const [near, far] = [key(left), key(right)];
+    const near = key(left);
+    const far = key(right);
     return near < far ? -1 : near > far ? 1 : 0;
   });
 }

@@ -13,7 +13,8 @@ type Members = Record<string, unknown>;
 export function reuseEqual<Value>(fresh: Value, held: unknown): Value {
   if (typeof fresh === "string") return fresh === held ? (held as Value) : fresh;
   if (!isPlain(fresh) || !isPlain(held) || Array.isArray(fresh) !== Array.isArray(held)) return fresh;
-  const [names, heldNames] = [Object.keys(fresh), Object.keys(held)];
+  const names = Object.keys(fresh);
+  const heldNames = Object.keys(held);
   let isEqual = names.length === heldNames.length;
   for (const [at, name] of names.entries()) {
     // An assignment to "__proto__" would not set a member.

@@ -169,7 +169,8 @@ export function takeSnapshot(tables: Tables, extras: SnapshotExtras, onRelease: 
 }
 
 /** The bytes of a key's row besides its name and value, and those of a change without values. */
-const [keyRowBytes, keyChangeBytes] = [32, 128];
+const keyRowBytes = 32;
+const keyChangeBytes = 128;
 
 /** Estimates the part of a snapshot that keys and their tombstones take. */
 export function estimateKeyBytes({ kv }: Tables): number {

@@ -27,7 +27,14 @@ export interface FrozenChanges {
 }
 
 /** The numbers of a slot. `before` and `after` are rows of kept keys. */
-const [indexAt, positionAt, timeAt, bytesAt, beforeAt, afterAt, hasValuesAt, slotLength] = [0, 1, 2, 3, 4, 5, 6, 7];
+const indexAt = 0;
+const positionAt = 1;
+const timeAt = 2;
+const bytesAt = 3;
+const beforeAt = 4;
+const afterAt = 5;
+const hasValuesAt = 6;
+const slotLength = 7;
 const noRow = -1;
 const slotsMin = 16;
 
@@ -145,7 +152,8 @@ export class ChangeQueue {
   #slotAfter(cursor: Cursor | undefined): number {
     if (cursor === undefined) return this.#first;
     const { index, position = Number.POSITIVE_INFINITY } = cursor;
-    let [low, high] = [this.#first, this.#end];
+    let low = this.#first;
+    let high = this.#end;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const found = this.#slots[middle * slotLength + indexAt] as LogIndex;

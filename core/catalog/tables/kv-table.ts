@@ -259,7 +259,8 @@ export class KvTable {
     const ids = this.#ids.clone();
     // This array is only extended at its end, or replaced as a whole.
     const tombstoneQueue = this.#tombstoneQueue;
-    const [from, to] = [this.#reaped, tombstoneQueue.length];
+    const from = this.#reaped;
+    const to = tombstoneQueue.length;
     const tombstones = this.#tombstones.clone();
     const read = (key: string, id: RowId): KvRecord => overlay.get(id) ?? this.#read(key, id);
     const secondOf = (id: RowId): LogIndex => this.#rows.secondOf(id);

@@ -144,7 +144,8 @@ export function sortAddresses(by: string, addresses: Addresses): Addresses {
   const out = [...addresses];
   for (let next = 1; next < out.length; next++) {
     for (let at = next; at > 0; at--) {
-      const [before, entry] = [out[at - 1] as InterfaceAddress, out[at] as InterfaceAddress];
+      const before = out[at - 1] as InterfaceAddress;
+      const entry = out[at] as InterfaceAddress;
       if (!isLess(entry, before)) break;
       out[at - 1] = entry;
       out[at] = before;

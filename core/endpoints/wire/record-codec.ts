@@ -47,7 +47,8 @@ function valueWriter(shape: Shape): (value: Json) => Encodable {
     }
     case "list": {
       // Agents register an empty list as nil, and later compare the catalog with what they sent.
-      const [write, empty] = [valueWriter(shape.of), shape.isOptional ? [] : null];
+      const write = valueWriter(shape.of);
+      const empty = shape.isOptional ? [] : null;
       return (value) => (!Array.isArray(value) ? null : value.length === 0 ? empty : value.map(write));
     }
     case "map": {
@@ -90,7 +91,8 @@ function valueReader(shape: Shape): ValueReader {
 function presentReader(shape: Shape): ValueReader {
   switch (shape.kind) {
     case "struct": {
-      const [read, isTable] = [wireReader(shape), shape.properties !== undefined];
+      const read = wireReader(shape);
+      const isTable = shape.properties !== undefined;
       return (fields, name) => {
         const inner = fields.fields(name);
         return !isTable && inner.isZero ? {} : read(inner);

@@ -52,7 +52,8 @@ export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Rec
   return fields;
 }
 
-const [writeLocality, readLocality] = [wireWriter(localityShape), wireReader(localityShape)];
+const writeLocality = wireWriter(localityShape);
+const readLocality = wireReader(localityShape);
 
 export function encodeLocality(locality: Locality | undefined): Struct | undefined {
   return locality && { Locality: writeLocality(locality) };
@@ -102,7 +103,8 @@ export function decodeServiceRecord(fields: Fields, node: string): ServiceRecord
 // ---- structs.ServiceNode
 
 export const encodeInstance = wireWriter(serviceNodeShape);
-const [readInstanceNode, readInstanceService] = [wireReader(nodePartOfServiceNode), wireReader(servicePartOfServiceNode)];
+const readInstanceNode = wireReader(nodePartOfServiceNode);
+const readInstanceService = wireReader(servicePartOfServiceNode);
 
 /** The indexes of the node are 0, because the struct does not have them. */
 export function decodeInstance(fields: Fields): ServiceInstance {

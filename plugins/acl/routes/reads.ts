@@ -59,7 +59,9 @@ export function serveAclRecord(
 
 export function serveAclList(context: ApiContext, request: HttpRequest, table: AclTable): Promise<HttpReply> {
   const given = (name: string): string => request.query.get(name) ?? "";
-  const [policy, role, authMethod] = [given("policy"), given("role"), given("authmethod")];
+  const policy = given("policy");
+  const role = given("role");
+  const authMethod = given("authmethod");
   const queries: Record<AclTable, QueryOf<AclListQueryKind>> = {
     tokens: { kind: "aclTokens", policy, role, authMethod, service: given("servicename") },
     policies: { kind: "aclPolicies" },

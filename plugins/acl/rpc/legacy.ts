@@ -43,7 +43,8 @@ export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly Named
     [
       "ACL.Apply",
       async (args, { cancel }) => {
-        const [draft, options] = [decodeLegacyDraft(args.fields("ACL")), { token: args.text("Token"), cancel }];
+        const draft = decodeLegacyDraft(args.fields("ACL"));
+        const options = { token: args.text("Token"), cancel };
         if (args.text("Op") === "set") return admin.perform({ kind: "legacyPut", ...draft }, options);
         if (args.text("Op") !== "delete") throw rejected("Invalid ACL Operation");
         await admin.perform({ kind: "legacyDelete", secret: draft.secret }, options);

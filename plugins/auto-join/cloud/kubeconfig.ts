@@ -39,7 +39,8 @@ export async function apiServerRequest(caller: FetchContext, path: string | unde
   const url = textAt(cluster.value, "server") ?? throwConfigError(`the cluster in ${cluster.path} has no server`);
   // Like kubectl, sends no credentials without TLS.
   if (/^http:/i.test(url)) return { url };
-  const [user, serverName] = [textAt(context, "user"), textAt(cluster.value, "tls-server-name")];
+  const user = textAt(context, "user");
+  const serverName = textAt(cluster.value, "tls-server-name");
   const authority = await pemOf(caller, cluster, "certificate-authority");
   const { headers, certificatePem, keyPem }: Identity =
     user === undefined ? { headers: {} } : await identityOf(caller, sectionOf(files, "user", user), cluster);

@@ -20,10 +20,12 @@ interface Element {
  * Returns undefined if the XML is malformed or passes a limit. A DTD is never interpreted.
  */
 export function* parseXml(bytes: Bytes): Steps<Json | undefined> {
-  const [parser, decoder] = [new SaxesParser(), new TextDecoder()];
+  const parser = new SaxesParser();
+  const decoder = new TextDecoder();
   const parents: Element[] = [];
   let current: Element = { text: "" };
-  let [nodes, nodeBytes] = [0, 0];
+  let nodes = 0;
+  let nodeBytes = 0;
   parser.on("attribute", () => nodes++);
   parser.on("opentag", () => {
     nodes++;

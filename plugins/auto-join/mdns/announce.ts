@@ -63,7 +63,9 @@ function response(packet: dnsPacket.Packet): Bytes {
 function recordsOf({ service, address: { host, port }, tags }: Instance): Answer[] {
   // No two agents on a link share address and port, so the names need no probing for conflicts.
   const label = `consul-${host.toLowerCase().replace(/\W/g, "-")}-${port}`;
-  const [name, target, ttl] = [`${label}.${service}`, `${label}.local`, ttlSeconds];
+  const name = `${label}.${service}`;
+  const target = `${label}.local`;
+  const ttl = ttlSeconds;
   return [
     { type: "PTR", name: service, ttl, data: name },
     { type: "SRV", name, ttl, data: { target, port } },

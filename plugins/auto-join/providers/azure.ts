@@ -92,7 +92,8 @@ async function proofOfClient(caller: FetchContext, options: DiscoveryOptions): P
 
 /** App Service and Container Apps name their own endpoint; virtual machines have a fixed one. */
 function managedIdentity(caller: FetchContext, query: FormFields): ProviderRequest {
-  const [endpoint, secret] = [firstEnv(caller, "IDENTITY_ENDPOINT"), firstEnv(caller, "IDENTITY_HEADER")];
+  const endpoint = firstEnv(caller, "IDENTITY_ENDPOINT");
+  const secret = firstEnv(caller, "IDENTITY_HEADER");
   if (endpoint !== undefined && secret !== undefined)
     return {
       ...metadataRequestOptions,

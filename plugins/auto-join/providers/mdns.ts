@@ -42,7 +42,9 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
 
   async discover(options, signal, context) {
     const { runtime, agent } = context;
-    const [service, timeout, self] = [serviceOf(options), timeoutOf(options), selfOf(context)];
+    const service = serviceOf(options);
+    const timeout = timeoutOf(options);
+    const self = selfOf(context);
     const families = ([6, 4] as const).filter((family) => flagOf(options, `v${family}`));
     if (families.length === 0) throw invalid("v4 and v6 cannot both be false");
     const interfaces = interfaceAddressesFor(requireCapability(runtime, "host"), self);

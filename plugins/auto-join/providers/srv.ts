@@ -23,7 +23,8 @@ Priorities and weights play no part, because an agent joins many targets.`,
   },
 
   async discover(options, signal, { runtime }) {
-    const [name, port] = [nameOf(options), parsePort(options["port"])];
+    const name = nameOf(options);
+    const port = parsePort(options["port"]);
     const resolver = await openResolver(runtime, options["server"]);
     const { answers, extras } = await resolver.srv(name, signal);
     // The target "." says that the domain does not have the service.

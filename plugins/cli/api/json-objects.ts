@@ -1,6 +1,11 @@
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 
-const [quote, backslash, openList, closeList, openObject, closeObject] = [34, 92, 91, 93, 123, 125];
+const quote = 34;
+const backslash = 92;
+const openList = 91;
+const closeList = 93;
+const openObject = 123;
+const closeObject = 125;
 
 /**
  * Cuts a JSON list of objects into their texts while it arrives. It parses nothing, because a

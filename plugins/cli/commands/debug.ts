@@ -41,7 +41,8 @@ const invalid = "==> Capture validation failed";
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags } = call;
   const { duration, interval } = flags;
-  const [Duration, Interval] = [formatDuration(duration), formatDuration(interval)];
+  const Duration = formatDuration(duration);
+  const Interval = formatDuration(interval);
   if (call.args.length > 0) throw new CommandError("==> debug: Too many arguments provided, expected 0");
   if (interval < intervalMin) throw new CommandError(`${invalid}: interval must be at least ${formatDuration(intervalMin)}`);
   if (duration < interval)

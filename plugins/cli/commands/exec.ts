@@ -112,7 +112,8 @@ async function jobOf({ context, flags, args }: ExecCall): Promise<string> {
 async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise<LockSession> {
   const { context, flags } = call;
   const config = fieldsOf(fieldsOf(self)["Config"]);
-  const [here, agent] = [String(config["Datacenter"] ?? ""), String(config["NodeName"] ?? "")];
+  const here = String(config["Datacenter"] ?? "");
+  const agent = String(config["NodeName"] ?? "");
   const own = flags.datacenter === "" || flags.datacenter === here;
   if (own) return createLockSession(api, context.clock, { name: "Remote Exec", behavior: "delete" });
   log(call, "Remote exec in foreign datacenter, using Session TTL");

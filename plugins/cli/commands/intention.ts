@@ -86,10 +86,8 @@ async function run(call: CreateCall): Promise<number> {
   const api = await openApi(call);
   for (const intention of intentions) {
     const body = utf8(jsonInInsertionOrder(intention.fields));
-    const [line, ends] = [
-      intentionLine(intention),
-      sourceAndDestinationText([intention.source, intention.destination].map(intentionEndText)),
-    ];
+    const line = intentionLine(intention);
+    const ends = sourceAndDestinationText([intention.source, intention.destination].map(intentionEndText));
     const old =
       flags.replace && (await orFail(`Error looking up intention for replacement ${ends}`, findIntention(api, intention)));
     if (old) await orFail(`Error replacing intention ${ends}`, api.put(...intentionEndpoint(old), body));

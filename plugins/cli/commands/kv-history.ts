@@ -139,7 +139,8 @@ FROM the one before that. "consul kv history" lists the versions.`,
 const differingLinesMax = 5000;
 
 function difference(from: KvVersion, to: KvVersion): string {
-  const [before, after] = [strictText(from.value), strictText(to.value)];
+  const before = strictText(from.value);
+  const after = strictText(to.value);
   const both = `${nameOf(from)} and ${nameOf(to)}`;
   if (before === undefined || after === undefined || (before + after).includes("\0"))
     return `The binary values of ${both} differ\n`;

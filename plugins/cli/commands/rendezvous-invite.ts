@@ -48,7 +48,8 @@ async function create(call: Call<typeof flags>, limits: JoinCodeLimits): ReturnT
   const [infrastructure, ...more] = call.args;
   if (infrastructure === undefined || more.length > 0)
     throw new CommandError("Name one infrastructure, such as me/infrastructure.");
-  const [datacenter, gossipKey] = [call.flags.datacenter.toLowerCase(), call.flags.encrypt];
+  const datacenter = call.flags.datacenter.toLowerCase();
+  const gossipKey = call.flags.encrypt;
   if (!/^[\w-]{1,64}$/.test(datacenter))
     throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
   const key = fromBase64(gossipKey);

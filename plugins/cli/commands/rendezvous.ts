@@ -119,7 +119,8 @@ function bindAddressOf({ context, flags }: HostCall): string {
 
 async function tlsOf({ context: { host }, flags }: HostCall): Promise<Pick<HttpServeOptions, "tls">> {
   if (flags["cert-file"] === "") return {};
-  const [certificatePem, keyPem] = [text(await host.readFile(flags["cert-file"])), text(await host.readFile(flags["key-file"]))];
+  const certificatePem = text(await host.readFile(flags["cert-file"]));
+  const keyPem = text(await host.readFile(flags["key-file"]));
   return { tls: () => ({ certificatePem, keyPem, verifyPeer: false }) };
 }
 

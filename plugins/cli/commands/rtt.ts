@@ -60,7 +60,8 @@ async function lanCoordinates(api: Api, first: string, second: string): Promise<
         .filter((entry) => sameName(String(entry["Node"]), name))
         .map((entry) => [String(entry["Segment"] ?? ""), coordinateOf(entry)]),
     );
-  const [from, to] = [of(first), of(second)];
+  const from = of(first);
+  const to = of(second);
   // A client has a coordinate in one network segment, and a server has one in each. So if one of
   // the nodes is a client, they are compared in its segment.
   const only = (found: ReadonlyMap<string, Coordinate>): string | undefined =>
@@ -83,7 +84,8 @@ async function wanCoordinates(api: Api, first: string, second: string): Promise<
     }
     return found;
   };
-  const [from, to] = [find(names[0]), find(names[1])];
+  const from = find(names[0]);
+  const to = find(names[1]);
   // Coordinates of different network areas cannot be compared.
   const area = [...from.keys()].find((name) => to.has(name));
   return area === undefined ? [undefined, undefined] : [from.get(area), to.get(area)];

@@ -32,7 +32,8 @@ Snapshots of the original Consul can be inspected as well.`,
     const file = await openFile(context, fileArgument(args));
     const verified = await orFail("Error reading snapshot", verifySnapshot(context, file));
     warnOfUnsupportedEntries(context, verified);
-    const [types, prefixes] = [new Map<string, Usage>(), new Map<string, Usage>()];
+    const types = new Map<string, Usage>();
+    const prefixes = new Map<string, Usage>();
     await readRecords(context, file, (record) => {
       count(types, record.typeName, record.size);
       const key = flags.kvdetails ? record.kvKey() : undefined;

@@ -207,7 +207,8 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
     const begun = clock.wall();
     const date = Date.parse((await send().catch(() => undefined))?.headers["date"] ?? "");
     // The header has whole seconds, and was made at some time during the request.
-    const [ahead, behind] = [date - clock.wall(), begun - (date + 1000)];
+    const ahead = date - clock.wall();
+    const behind = begun - (date + 1000);
     if (Math.max(ahead, behind) > skewMax) {
       const problem = `The clock of ${sanitizeText(name)} is ${ahead > 0 ? `${durationText(ahead)} ahead of` : `${durationText(behind)} behind`} this machine's.`;
       report.warning("clock", problem, "Synchronize both with NTP. Tokens and certificates expire by the clock.");

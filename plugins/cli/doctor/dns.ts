@@ -15,8 +15,10 @@ export interface DnsAnswer {
 }
 
 const timeout: Millis = 5000;
-const [truncatedFlag, codeMask] = [0x0200, 0x000f];
-const [noError, noSuchName] = [0, 3];
+const truncatedFlag = 0x0200;
+const codeMask = 0x000f;
+const noError = 0;
+const noSuchName = 3;
 /** An agent may leave out records of a longer answer without marking it as truncated. */
 const wholeAnswerMax = 500;
 

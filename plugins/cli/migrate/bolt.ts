@@ -18,7 +18,10 @@ type Pair = readonly [key: Bytes, value: Bytes];
 const magic = 0xed0cdaed;
 const headerBytes = 16;
 const elementBytes = 16;
-const [branchPage, leafPage, metaPage, freeListPage] = [1, 2, 4, 16];
+const branchPage = 1;
+const leafPage = 2;
+const metaPage = 4;
+const freeListPage = 16;
 const formatVersion = 2;
 const bucketElement = 1;
 /** A meta page has these bytes after its header, and then their checksum. */
@@ -40,7 +43,8 @@ export async function* readBucket(read: ReadFileRange, name: string, from: Bytes
   }
   async function* walk(page: Bytes, start: Bytes, depth: number): AsyncGenerator<Pair> {
     const view = dataViewOf(page);
-    const [kind, count] = [view.getUint16(8, true), view.getUint16(10, true)];
+    const kind = view.getUint16(8, true);
+    const count = view.getUint16(10, true);
     if ((kind !== branchPage && kind !== leafPage) || depth > depthMax) throw new Error("the BoltDB page tree is corrupt");
     const keyOf = (at: number): Bytes => {
       const field = kind === leafPage ? at + 4 : at;
@@ -69,7 +73,9 @@ export async function* readBucket(read: ReadFileRange, name: string, from: Bytes
 /** Returns a file `raft.db` with an empty log, and with this current term. */
 export function encodeEmptyLog(term: number): Bytes {
   const [pageSize] = pageSizes;
-  const [freeList, root, pageCount] = [2, 3, 4];
+  const freeList = 2;
+  const root = 3;
+  const pageCount = 4;
   const value = new Uint8Array(8);
   dataViewOf(value).setBigUint64(0, BigInt(term));
   const bucket = (name: string, ...pairs: Pair[]): Pair => [utf8(name), concat([new Uint8Array(16), encodeLeaf(0, 0, pairs)])];

@@ -70,7 +70,8 @@ export function requireAcceptedSettings(context: CliContext, { config, keys }: S
     context,
     `Not checked: keys that only some versions of Consul have, and those of services and checks. Run Consul's own "consul validate"`,
   );
-  const [later, unknown] = [keysAfterConsul18(), keysUnknownToConsul()];
+  const later = keysAfterConsul18();
+  const unknown = keysUnknownToConsul();
   const newer = keys.filter((key) => later.has(key));
   if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
   const refused = keys.filter((key) => unknown.has(key) || key in config.sections);

@@ -169,7 +169,8 @@ export async function checkStopped(directory: DataDirectory, written: string | u
   if ((await detectLogOwner(directory, `${path}/raft`)) !== "Consul") return undefined;
   let seesLocks = true;
   for (const store of consulLogStoreFiles.map((name) => `${path}/raft/${name}`)) {
-    const [pid, isLocked] = [await files.lockHolder(store), await files.isLocked(store)];
+    const pid = await files.lockHolder(store);
+    const isLocked = await files.isLocked(store);
     const user = pid === undefined ? "another process" : `process ${pid}`;
     if (pid !== undefined || isLocked) throw new CommandError(`The data directory is in use by ${user}. Stop that server first`);
     seesLocks &&= isLocked !== undefined;

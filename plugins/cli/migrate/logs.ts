@@ -135,7 +135,9 @@ async function* boltEntries({ files }: Disk, { folder, after }: LogQuery): Async
   dataViewOf(from).setBigUint64(0, BigInt(after + 1));
   for await (const [, value] of readBucket((at, length) => files.readPart(`${folder}/raft.db`, at, length), "logs", from)) {
     const fields = new Fields(decode(value));
-    const [index, term, type] = [fields.unsigned("Index"), fields.unsigned("Term"), fields.unsigned("Type")];
+    const index = fields.unsigned("Index");
+    const term = fields.unsigned("Term");
+    const type = fields.unsigned("Type");
     yield { index, term, type, data: fields.bytes("Data") ?? emptyBytes };
   }
 }
@@ -198,6 +200,9 @@ function decodeWalEntry(bytes: Bytes): ConsulEntry {
       if (byte < 128) return value;
     }
   };
-  const [index, term, type, length] = [varint(), varint(), varint(), varint()];
+  const index = varint();
+  const term = varint();
+  const type = varint();
+  const length = varint();
   return { index, term, type, data: bytes.subarray(at, at + length) };
 }

@@ -88,7 +88,8 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
   const leftOver = [undoneFolder, stagedFolder].flatMap((pattern) => names.filter((name) => pattern.test(name)));
   const replaced = kept !== undefined && names.includes("raft") ? ["raft"] : [];
   const folders = record?.to === to ? [...leftOver, ...replaced] : [...replaced, ...leftOver];
-  const [last, undone] = [folders.pop(), undoneLogName(to)];
+  const last = folders.pop();
+  const undone = undoneLogName(to);
   for (const name of folders) plan.setAside(name);
   if (last !== undefined && last !== undone) plan.rename(last, undone);
   if (kept !== undefined) plan.rename(kept, "raft");
@@ -129,7 +130,9 @@ async function findWriteSinceMove(
   const compacted = "a log that no longer reaches back to the move";
   const agents = new Set(start.agents);
   const values = new Map(start.values);
-  let [last, hasCa, hasGap] = [after, start.hasCa, false];
+  let last = after;
+  let hasCa = start.hasCa;
+  let hasGap = false;
   /** Anti-entropy repeats or reverts these changes of nodes, but only if their agent is alive. */
   const changedNodes = new Map<string, number>();
   let intentionsIndex: number | undefined;

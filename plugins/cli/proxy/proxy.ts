@@ -98,7 +98,8 @@ export class MeshProxy {
       open.current.listener = proxyListener;
       return;
     }
-    const [current, closing] = [{ listener: proxyListener }, new CancelSource()];
+    const current = { listener: proxyListener };
+    const closing = new CancelSource();
     const listener = await this.#options.streams.listen(proxyListener.at, (stream) => {
       void relay({ ...this.#options, mesh, cancel: closing }, current.listener, stream);
     });

@@ -43,7 +43,8 @@ export async function sendAdminRequest(
   const request = { responseBytesMax, ...adminRequest };
   if (flags.endpoint === "") return handleOffline(context, dataDirectoryOf(context, flags["data-dir"]), request);
   if (flags["data-dir"] !== "") throw new CommandError("Give either -endpoint or -data-dir.");
-  const [endpoint, token] = [parseRendezvousUrl(flags.endpoint), context.host.env[adminTokenVariable]];
+  const endpoint = parseRendezvousUrl(flags.endpoint);
+  const token = context.host.env[adminTokenVariable];
   if (endpoint === undefined) throw new CommandError("-endpoint must be a URL such as https://meet.example.com.");
   if (!token) throw new CommandError(`-endpoint needs the rendezvous server's admin token in ${adminTokenVariable}.`);
   return callRendezvous(context.httpClient, { ...request, endpoint, token });

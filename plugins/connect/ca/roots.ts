@@ -40,7 +40,8 @@ export async function newCa(tools: CaDependencies, clusterId: string, configurat
 
 /** Rotates the root if its key, certificate or kind of key changes. Rejects with `rejected`. */
 export async function reconfigureCa(tools: CaDependencies, before: CaRecord, configuration: CaConfiguration): Promise<CaFields> {
-  const [old, next] = [parseCaSettings(before.configuration), parseCaSettings(configuration)];
+  const old = parseCaSettings(before.configuration);
+  const next = parseCaSettings(configuration);
   const isSecondary = before.intermediate !== "";
   const hasSameRoot =
     old.privateKey === next.privateKey && old.rootCert === next.rootCert && deepEqual(old.keyKind, next.keyKind);

@@ -227,7 +227,8 @@ async function write({ agent }: ApiContext, request: HttpRequest, command: Comma
 // ---- Parameters
 
 function endsFrom(request: HttpRequest): IntentionEnds {
-  const [source, destination] = [required(request, "source"), required(request, "destination")];
+  const source = required(request, "source");
+  const destination = required(request, "destination");
   return { source: endFrom("source", source), destination: endFrom("destination", destination) };
 }
 

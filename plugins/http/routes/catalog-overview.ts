@@ -13,7 +13,9 @@ export function* catalogOverview(dump: Iterable<NodeInfo | undefined>): Steps<Js
 
 /** As in Consul, an instance's status depends only on its own checks, not on its node's. */
 export function* healthCountsOf(dump: Iterable<NodeInfo | undefined>): Steps<Readonly<Record<string, readonly Tally[]>>> {
-  const [nodes, services, checks] = [new Tallies(), new Tallies(), new Tallies()];
+  const nodes = new Tallies();
+  const services = new Tallies();
+  const checks = new Tallies();
   let seen = 0;
   for (const info of dump) {
     if (info === undefined || ++seen % rowsBetweenPauses === 0) yield;

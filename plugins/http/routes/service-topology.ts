@@ -84,8 +84,10 @@ export function* findUpstreamsAndDownstreams(
   readonly down: UpstreamsAndDownstreams;
 }> {
   const instances: CheckServiceNode[] = [];
-  const [upstreams, downstreams] = [new Set<string>(), new Set<string>()];
-  const [native, inMesh] = [new Set<string>(), new Set<string>()];
+  const upstreams = new Set<string>();
+  const downstreams = new Set<string>();
+  const native = new Set<string>();
+  const inMesh = new Set<string>();
   for (const instance of dump) {
     if (instance === undefined || instances.push(instance) % rowsBetweenPauses === 0) yield;
     if (instance?.service.connectNative) for (const names of [native, inMesh]) names.add(instance.service.service);

@@ -55,7 +55,8 @@ export interface MemoryUse {
 
 /** Undefined for an agent without a limit for its data: a client agent, or Consul. */
 export function memoryUse(metrics: Metrics): MemoryUse | undefined {
-  const [usedBytes, limitBytes] = [gaugeOf(metrics, "memory.used_bytes"), gaugeOf(metrics, "memory.limit_bytes")];
+  const usedBytes = gaugeOf(metrics, "memory.used_bytes");
+  const limitBytes = gaugeOf(metrics, "memory.limit_bytes");
   if (usedBytes === undefined || !limitBytes) return undefined;
   return { usedBytes, limitBytes };
 }

@@ -21,7 +21,8 @@ const textOf = (init: RequestInit) => new Response(withNativeBody(init).body).te
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 it("consul.fetch sends each kind of body as it was at the call, and can repeat all but streams", async () => {
-  const [view, query] = [bytes("a=1"), new URLSearchParams("a=1")];
+  const view = bytes("a=1");
+  const query = new URLSearchParams("a=1");
   const parts = [bytes("a"), bytes("a").buffer, new Blob(["a"])].map((part) => [part, "=1"]);
   const texts = [{}, { getAll() {}, *[Symbol.iterator]() {} }, { size: 1 }, { stream() {} }].map((fields) => ({
     ...fields,
@@ -216,7 +217,8 @@ it("a response frees its connection if it has no body, a short unread one, a cor
     const [response] = await Promise.all([receive(body, fields), once(body, "end")]);
     assert.deepEqual(response.body !== null, "isComplete" in fields);
   }
-  const [corrupt, upgraded] = [new PassThrough(), new PassThrough()];
+  const corrupt = new PassThrough();
+  const upgraded = new PassThrough();
   corrupt.write("corrupt");
   await Promise.all([
     assert.rejects((await receive(corrupt, { rawHeaders: ["content-encoding", "gzip"] })).text()),

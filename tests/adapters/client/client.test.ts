@@ -55,7 +55,8 @@ describe("proconsul/client", () => {
     const creation = { method: "PUT", body: { ServiceIdentities: [{ ServiceName: "cart" }] } } as const;
     const logIn = () => admin.request<Record<"AccessorID" | "SecretID", string>>("/v1/acl/token", creation);
     const first = await logIn();
-    let [token, isHealthy] = [first.SecretID, false];
+    let token = first.SecretID;
+    let isHealthy = false;
     const consul = createClient({ address: secured.url!, token: () => token, onError() {} });
     // This check must keep its status through the second registration.
     const checks = [{ id: "other", ttl: "1h" }];

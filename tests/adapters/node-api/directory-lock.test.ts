@@ -79,7 +79,8 @@ describe("the lock of a data directory", () => {
     "lockDirectory keeps out a caller that reaches the directory by a path of another length",
     () =>
       inTemporary(async (parent) => {
-        const [long, short] = [join(parent, "x".repeat(200)), join(parent, "s")];
+        const long = join(parent, "x".repeat(200));
+        const short = join(parent, "s");
         await mkdir(long);
         await symlink(long, short);
         for (const [first, second] of [

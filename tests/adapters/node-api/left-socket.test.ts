@@ -36,7 +36,8 @@ describe("stale Unix sockets", () => {
   });
 
   itExceptOn(needsSocketFiles, "removeStaleSocket keeps a listening Unix socket and a regular file", async () => {
-    const [path, plain] = [join(folder, "live"), join(folder, "plain")];
+    const path = join(folder, "live");
+    const plain = join(folder, "plain");
     const server = await listen(path);
     writeFileSync(plain, "kept");
     assert.deepEqual(await Promise.all([path, path, plain].map(removeStaleSocket)), [false, false, false]);

@@ -6,7 +6,8 @@ export interface Line {
   readonly points: readonly { readonly instances: number; readonly cost: number }[];
 }
 
-const [width, height] = [640, 340];
+const width = 640;
+const height = 340;
 const area = { left: 56, right: 540, top: 44, bottom: 290 };
 export const colours = ["#2b7a3d", "#b4651a", "#2563a8", "#a3246d"];
 export const ticks = 5;

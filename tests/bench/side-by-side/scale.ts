@@ -17,7 +17,8 @@ import { evenly, inParallel } from "./production/pace.ts";
 import { exchange, openConnection } from "./raw-client.ts";
 import { longestStall } from "./stalls.ts";
 
-const [keysAtFullScale, watchersAtFullScale] = [1_000_000, 4000];
+const keysAtFullScale = 1_000_000;
+const watchersAtFullScale = 4000;
 /** Scale 1 of the production catalog has 50,000 instances. */
 const catalogsAtFullScale = 5;
 const value = Buffer.alloc(100, "x").toString("base64");
@@ -107,7 +108,8 @@ async function* watchers(options: BenchOptions): AsyncGenerator<Figure> {
   const before = memoryOf(server.pid);
   const woken: Promise<string>[] = [];
   await inParallel({ width: 16, count }, async (at) => {
-    const [socket, path] = [await openConnection(server.ports.http), `/v1/kv/${keyOf(at)}`];
+    const socket = await openConnection(server.ports.http);
+    const path = `/v1/kv/${keyOf(at)}`;
     await exchange(socket, "PUT", path, "before");
     const index = /X-Consul-Index: (\d+)/.exec(await exchange(socket, "GET", path))?.[1];
     woken[at] = exchange(socket, "GET", `${path}?index=${index}&wait=5m&raw`);

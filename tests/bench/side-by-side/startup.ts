@@ -26,7 +26,8 @@ export async function* startup(options: BenchOptions): AsyncGenerator<Figure> {
     const bare = await startBare(agent, "const onData = () => {};");
     yield { name: "bare socket: memory, idle", unit: "MiB", value: memoryOf(bare.pid) / 1024 };
   }
-  const [used, since] = [processorOf(agent.pid), performance.now()];
+  const used = processorOf(agent.pid);
+  const since = performance.now();
   await pause(idle);
   const share = (processorOf(agent.pid) - used) / (performance.now() - since);
   yield { name: "CPU, idle", unit: "% of a core", value: 100 * share };

@@ -98,7 +98,8 @@ class World {
 
 describe("snapshot save and restore", () => {
   it("a snapshot has intentions without IDs as entries, and says so, only if a later Consul replicates them", async () => {
-    const [world, crypto] = [new World(), createCrypto()];
+    const world = new World();
+    const crypto = createCrypto();
     const entry = parseEntry({ Kind: "service-intentions", Name: "db", Sources: [{ Name: "web", Action: "deny" }] });
     world.apply({ kind: "configEntryPut", entry });
     const unsupportedByConsul18 = async () => {
@@ -167,10 +168,12 @@ describe("snapshot save and restore", () => {
   });
 
   it("snapshot restore yields to the event loop while it verifies an archive that is already in memory", async () => {
-    const [origin, target] = [new World(), new World()];
+    const origin = new World();
+    const target = new World();
     for (let at = 0; at < 10; at++) origin.apply(set(`key-${at}`, "x".repeat(100_000)));
     const archive = await origin.archive();
-    let [now, turns] = [0, 0];
+    let now = 0;
+    let turns = 0;
     Object.assign(target.clock, {
       // Each piece of work takes a whole turn.
       monotonic: () => (now += turnMax),
@@ -200,7 +203,8 @@ describe("snapshot save and restore", () => {
   });
 
   it("snapshot save and restore preserve KV history, its authors and lock-delays", async () => {
-    const [origin, target] = [new World(), new World()];
+    const origin = new World();
+    const target = new World();
     const session = { id: "5e551011-0000-0000-0000-000000000001", name: "", node: "n", lockDelay: 15_000, ttl: "" };
     const lock = { op: "acquire", key: "lock", value: utf8(""), flags: 0, session: session.id } as const;
     const commands: readonly Command[] = [

@@ -16,7 +16,8 @@ describe("memoizeByRow", () => {
   });
 
   it("memoizeByRow caches nothing for a row that is not marked as stable", () => {
-    const [encode, row] = [memoizeByRow(() => ({})), {}];
+    const encode = memoizeByRow(() => ({}));
+    const row = {};
     assert.notEqual(encode(row), encode(row));
   });
 });

@@ -13,7 +13,8 @@ import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** The instance "web-1" belongs to the service "web". */
 function setUp() {
-  const [catalog, clock] = [new Catalog(), new VirtualClock()];
+  const catalog = new Catalog();
+  const clock = new VirtualClock();
   const metrics = createMetrics(clock);
   metrics.configure({ ...defaultMetricsSettings, hostname: undefined, prometheusRetention: 3_600_000 });
   const emit = createServiceGaugeEmitter(clock, metrics, catalog);
@@ -118,7 +119,8 @@ describe("outages", () => {
   });
 
   it("the catalog forgets the oldest outages of a flood, and a restored copy forgets the same", () => {
-    const [original, copy] = [setUp(), setUp()];
+    const original = setUp();
+    const copy = setUp();
     for (let at = 1999; at >= 1000; at--) original.play(crash(`s${at}`));
     const restoring = copy.catalog.restore();
     for (const chunk of original.catalog.snapshot()) restoring.push(chunk);

@@ -135,7 +135,8 @@ describe("the catalog after random commands", () => {
         const frames: Bytes[] = [];
         for await (const frame of translateState(sourceFromBytes(state), await scanState(sourceFromBytes(state)), crypto))
           frames.push(frame);
-        const [after, before] = [rowsOf(restored(frames)), rowsOf(restored([...catalog.snapshot("operator")]))];
+        const after = rowsOf(restored(frames));
+        const before = rowsOf(restored([...catalog.snapshot("operator")]));
         assert.deepEqual(withoutUndefined(after), withoutUndefined(before));
       }),
     );

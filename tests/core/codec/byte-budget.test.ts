@@ -7,7 +7,8 @@ const endless = { read: () => Promise.resolve(new Uint8Array(10)) };
 describe("ByteBudget", () => {
   it("BudgetedByteSource rejects a read beyond a shared ByteBudget until another source releases its bytes", async () => {
     const budget = new ByteBudget(25);
-    const [first, second] = [new BudgetedByteSource(endless, budget), new BudgetedByteSource(endless, budget)];
+    const first = new BudgetedByteSource(endless, budget);
+    const second = new BudgetedByteSource(endless, budget);
     await first.read();
     await second.read();
     await assert.rejects(first.read(), Malformed);

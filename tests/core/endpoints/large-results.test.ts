@@ -34,7 +34,8 @@ const stream: StreamOptions<unknown> = {
 const textOf = async ({ rendered }: CachedResult<object>) => text(await readWhole((rendered as StreamedResult).streamed.content));
 
 function server(lacksMemory = () => false) {
-  const [catalog, clock] = [new Catalog(), new VirtualClock()];
+  const catalog = new Catalog();
+  const clock = new VirtualClock();
   let index = 0;
   const set = (key: string, byte: number) =>
     catalog.apply(++index, { kind: "kv", op: { op: "set", key, value: new Uint8Array(500_000).fill(byte), flags: 0 }, now: 0 });
@@ -71,7 +72,8 @@ describe("ResultStreams", () => {
     const { clock, open } = server();
     const stalled = await Promise.all(Array.from({ length: 16 }, () => open()));
     const gone = new CancelSource();
-    const [leaving, waiting] = [open(gone), open()];
+    const leaving = open(gone);
+    const waiting = open();
     gone.abort();
     await assert.rejects(leaving);
     assert.equal(await Promise.race([waiting, settle().then(() => "waits")]), "waits");

@@ -37,7 +37,8 @@ describe("the budget of connections", () => {
     const budget = new ConnectionBudget(2 ** 32);
     const open = (host: string, configuredBytes: number) =>
       budget.open({ port: "http", host, configuredBytes, evict() {}, onRefused: (limit) => refusals.push(limit) }, 0);
-    const [configured, verified] = [open("a", 2 ** 29), open("b", 0)];
+    const configured = open("a", 2 ** 29);
+    const verified = open("b", 0);
     verified?.verify();
     assert.deepEqual([configured?.take(2 ** 29), configured?.take(1)], [true, false]);
     assert.deepEqual([verified?.take(3 * 2 ** 30), verified?.take(1)], [true, false]);
@@ -148,7 +149,9 @@ describe("the budget of connections", () => {
 
   it("the connection budget counts a shared buffer once, until its last holder has released it or ended", () => {
     const { open, budget } = budgetOf(100);
-    const [first, second, body] = [open("http", "a", 1), open("rpc", "b", 1), new Uint8Array(60)];
+    const first = open("http", "a", 1);
+    const second = open("rpc", "b", 1);
+    const body = new Uint8Array(60);
     assert.deepEqual(
       [first.hold(body), first.hold(body), second.hold(body), second.hold(body.slice())],
       [true, true, true, false],

@@ -136,7 +136,8 @@ describe("CacheBudget", () => {
 
   it("CacheBudget is shared by the agents with the same memory, until they stop", () => {
     const memory = memoryOf(8 * 400);
-    const [first, second] = [startedBudget(memory), startedBudget(memory)];
+    const first = startedBudget(memory);
+    const second = startedBudget(memory);
     const older = fill(new LruCache(100, { budget: first }), "abcd");
     const newer = fill(new LruCache(100, { budget: second }), "ef");
     assert.equal(keysOf(older), "cd");

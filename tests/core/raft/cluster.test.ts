@@ -45,7 +45,8 @@ describe("a Raft cluster under random faults", () => {
   });
 
   it("the Raft cluster simulation is deterministic for a seed", () => {
-    const [left, right] = [runSeed(7), runSeed(7)];
+    const left = runSeed(7);
+    const right = runSeed(7);
     assert.deepEqual([left.events, left.committed, left.acknowledged], [right.events, right.committed, right.acknowledged]);
   });
 });

@@ -86,7 +86,8 @@ describe("a single-server RaftDriver", () => {
 
   it("RaftDriver yields to timers between batches of an apply backlog, even when new input arrives", async () => {
     const clock = new VirtualClock();
-    let [slices, spent] = [0, 0];
+    let slices = 0;
+    let spent = 0;
     clock.monotonic = () => spent;
     const apply = (entries: readonly unknown[]) => {
       if (entries.length === 1) [slices, spent] = [slices + 1, spent + 10];

@@ -108,7 +108,8 @@ describe("Raft snapshot transfer", () => {
   async function cutOff() {
     const state = Array.from({ length: 8 }, (_, at) => new Uint8Array(256 * 1024).fill(at + 1));
     const machines = { a: { ...leader }, b: { ...follower } };
-    const [from, to] = [open({ machine: machines.a }), open({ machine: machines.b })];
+    const from = open({ machine: machines.a });
+    const to = open({ machine: machines.b });
     const save = (): Promise<SnapshotMeta> =>
       from.snapshots.save(
         point,

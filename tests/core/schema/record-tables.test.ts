@@ -52,7 +52,9 @@ function filledJson(shape: Shape, name: string): unknown {
 const filled = <Row>(shape: RecordShape<Row>): Row => jsonReader(shape)(mapFields(shape, filledJson));
 const received = (struct: Struct) => new Fields(decode(encode(struct)));
 
-const [node, check, fields] = [filled(nodeRecordShape), filled(checkRecordShape), filled(serviceFieldsShape)];
+const node = filled(nodeRecordShape);
+const check = filled(checkRecordShape);
+const fields = filled(serviceFieldsShape);
 const service = { ...filled(serviceRecordShape), node: node.node };
 const instance = { node, service, checks: [check] };
 const reply = JSON.parse(checkServiceNodeJson(instance));

@@ -21,7 +21,8 @@ import { VirtualWorld } from "../../support/virtual.ts";
 import { platformCrypto } from "../swim/support.ts";
 
 const key = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
-const [old, fresh] = [key(1), key(2)];
+const old = key(1);
+const fresh = key(2);
 const names = (...keys: readonly Uint8Array[]): readonly string[] => keys.map(toBase64);
 const host = (name: string): string => `10.0.0.${name.charCodeAt(0) - 96}`;
 
@@ -388,7 +389,9 @@ describe("replayed gossip", () => {
       if (name !== "a") await world.settle(pool.join([host("a")]));
       return pool;
     };
-    const [a, b, d] = [await begin("a"), await begin("b"), await begin("d")];
+    const a = await begin("a");
+    const b = await begin("b");
+    const d = await begin("d");
     let c = await begin("c");
     await world.pass(3000);
     await a.userEvent("deploy", new Uint8Array(0), false);
@@ -405,7 +408,8 @@ describe("replayed gossip", () => {
       keys: [a, b, c].map((pool) => pool.ownKeys()),
       members: [a, b, c].map((pool) => pool.members().map(({ name, status }) => `${name} ${status}`)),
     });
-    const [before, received] = [state(), events.slice()];
+    const before = state();
+    const received = events.slice();
     const agreed = ["a alive", "b alive", "c alive", "d left"];
     for (const seen of before.members.slice(0, 2)) assert.deepEqual([...seen].sort(), agreed);
 

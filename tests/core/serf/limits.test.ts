@@ -151,7 +151,8 @@ describe("forged Lamport times", () => {
 
   it("Serf user events and force-leave keep working after forged messages with huge Lamport times", () => {
     for (const time of [lamportMax, farthest, Number.MAX_SAFE_INTEGER]) {
-      const [victim, other] = [machine("a", 1), machine("b", 2)];
+      const victim = machine("a", 1);
+      const other = machine("b", 2);
       const payload = utf8("x");
       emit(victim, aliveOf("b", 2));
       for (const member of [victim, other]) {
@@ -377,7 +378,8 @@ describe("gossip key rotation", () => {
       assert.equal(messages.length + errors.length, 1);
       return messages.length === 1;
     };
-    const [old, young] = [sealed(1), sealed(2)];
+    const old = sealed(1);
+    const young = sealed(2);
     assert.deepEqual([opens(old), opens(young)], [true, false]);
     keyring.install(key(2));
     assert.deepEqual([opens(old), opens(young)], [true, true]);

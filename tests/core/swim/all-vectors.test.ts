@@ -144,7 +144,10 @@ function frames(vector: Vector): void {
   let seen = 0;
   for (; at < bytes.length; seen++) {
     const view = new DataView(bytes.buffer, bytes.byteOffset + at);
-    const [version, type, flags, length] = [view.getUint8(0), view.getUint8(1), view.getUint16(2), view.getUint32(8)];
+    const version = view.getUint8(0);
+    const type = view.getUint8(1);
+    const flags = view.getUint16(2);
+    const length = view.getUint32(8);
     assert.ok(version === 0 && type <= 3 && flags <= 15, `frame ${seen} at ${at}`);
     at += 12;
     if (type !== 0) continue;

@@ -45,7 +45,8 @@ async function runningDriver(timeOfPacket: (index: number) => number) {
 
 describe("gossip under a flood", () => {
   it("readStream unpacks a long message in turns, and stops when its memory is refused", async () => {
-    let [charged, pauses] = [0, 0];
+    let charged = 0;
+    let pauses = 0;
     const reading = readStream(sourceFromBytes(compressPayload(new Uint8Array(2_000_000))), {
       sealer: { crypto: platformCrypto, keyring: new Keyring() },
       verifyIncoming: true,

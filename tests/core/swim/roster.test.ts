@@ -70,7 +70,8 @@ describe("a roster", () => {
 
   it("RosterTable.share shares and freezes a member state only if several tables hold the name", () => {
     const roster = new SharedMemberStates<Held>();
-    const [one, other] = [new RosterTable(roster), new RosterTable(roster)];
+    const one = new RosterTable(roster);
+    const other = new RosterTable(roster);
     const alone = { name: "a", value: 1 };
     one.share(one.put(alone), alone);
     assert.equal(

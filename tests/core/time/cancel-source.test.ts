@@ -19,7 +19,8 @@ describe("a cancel source", () => {
   it("CancelSource.abort skips listeners that were removed, or added after the abort", () => {
     const called: string[] = [];
     const source = new CancelSource();
-    const [second, third] = [(): void => void called.push("second"), (): void => void called.push("third")];
+    const second = (): void => void called.push("second");
+    const third = (): void => void called.push("third");
     source.addEventListener("abort", second);
     source.removeEventListener("abort", second);
     source.addEventListener("abort", () => {

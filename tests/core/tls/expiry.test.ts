@@ -13,7 +13,8 @@ type Days = readonly [number, number];
 describe("the expiry of a certificate", () => {
   it("TLS certificate expiry is reported as a gauge, a daily warning in the last 30 days, then an error", async () => {
     const { tls } = await loadConfig({ ...emptySources, fragments: ['data_dir = "/data" cert_file = "a"'] }, configHost());
-    let [now, seconds] = [0, 0];
+    let now = 0;
+    let seconds = 0;
     const lines: string[] = [];
     const expiry = new ExpiryMonitor({
       clock: { wall: () => now },

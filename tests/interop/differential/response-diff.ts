@@ -99,7 +99,8 @@ export class ResponseDiff {
 
   #pair({ kind, value: theirs }: Token, ours: string): string | undefined {
     if (kind === "index") return this.#pairIndex(BigInt(theirs), BigInt(ours));
-    const [knownOurs, knownTheirs] = [this.#ours.get(theirs), this.#theirs.get(ours)];
+    const knownOurs = this.#ours.get(theirs);
+    const knownTheirs = this.#theirs.get(ours);
     if (knownOurs === undefined && knownTheirs === undefined) {
       this.#ours.set(theirs, ours);
       this.#theirs.set(ours, theirs);
@@ -138,7 +139,8 @@ function isOld(index: bigint, { startIndex }: Party): boolean {
 }
 
 function compareLines(theirs: string, ours: string): string {
-  const [left, right] = [theirs.split("\n"), ours.split("\n")];
+  const left = theirs.split("\n");
+  const right = ours.split("\n");
   const lines: string[] = [];
   for (let at = 0; at < Math.max(left.length, right.length) && lines.length < 40; at++) {
     if (left[at] === right[at]) continue;

@@ -155,7 +155,8 @@ export class Side {
   async #settle(): Promise<void> {
     const { Config } = (await this.agent.json("/v1/agent/self")) as { Config: { NodeName: string } };
     const name = Config.NodeName;
-    let [told, known] = ["", ""];
+    let told = "";
+    let known = "";
     for (const began = performance.now(); performance.now() - began < waitLimit; ) {
       const [services, checks, listed, health] = await Promise.all(
         ["/v1/agent/services", "/v1/agent/checks", `/v1/catalog/node-services/${name}`, `/v1/health/node/${name}`].map((path) =>

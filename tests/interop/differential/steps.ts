@@ -102,7 +102,8 @@ function readStep(at: string, line: string, below: readonly string[]): Step {
     else if (word === "alone") alone = rest;
     else if (word === "differs") differs = rest;
     else if (word === "save") {
-      const [name, what] = [rest.slice(0, rest.indexOf(" ")), rest.slice(rest.indexOf(" ") + 1)];
+      const name = rest.slice(0, rest.indexOf(" "));
+      const what = rest.slice(rest.indexOf(" ") + 1);
       save.push({ name, pattern: what === "uuid" ? uuid : new RegExp(what) });
     } else throw new Error(`${at}: not known: ${text}`);
   }

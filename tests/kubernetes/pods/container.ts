@@ -108,7 +108,8 @@ export class RunningContainer {
   async *#results(probe: Probe | undefined, onFailure: (text: string) => void): AsyncGenerator<boolean> {
     const { signal } = this.#ended;
     if (probe === undefined) return signal.aborted || (yield true);
-    let [successes, failures] = [0, 0];
+    let successes = 0;
+    let failures = 0;
     let due = pause(Math.max(0, (probe.initialDelaySeconds ?? 0) - (Date.now() - this.startedAt.getTime()) / 1000), signal);
     while (await due) {
       due = pause(probe.periodSeconds, signal);

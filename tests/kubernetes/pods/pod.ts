@@ -151,7 +151,8 @@ export class RunningPod {
     const { pod, sandbox, informer } = this.context;
     // A merge patch replaces whole lists, so each has all its members.
     const statusesOf = (specs: readonly ContainerSpec[] = []) => specs.map(({ name }) => ({ ...this.#statuses.get(name) }));
-    const [initContainerStatuses, containerStatuses] = [statusesOf(pod.spec.initContainers), statusesOf(pod.spec.containers)];
+    const initContainerStatuses = statusesOf(pod.spec.initContainers);
+    const containerStatuses = statusesOf(pod.spec.containers);
     const Ready = containerStatuses.every(({ ready }) => ready);
     const Initialized = initContainerStatuses.every(({ ready }) => ready);
     if (Ready !== (this.#conditions.get("Ready")?.status === "True")) this.#record(Ready ? "ready" : "unready");

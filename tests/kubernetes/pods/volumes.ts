@@ -107,7 +107,8 @@ export class PodVolume {
     symlinkSync(basename(folder), join(this.path, "..data_tmp"));
     renameSync(join(this.path, "..data_tmp"), join(this.path, "..data"));
     const namesOf = (list: readonly File[]) => new Set(list.map(({ path }) => path.replace(/\/.*/, "")));
-    const [before, after] = [namesOf(this.#files), namesOf(files)];
+    const before = namesOf(this.#files);
+    const after = namesOf(files);
     for (const name of after) if (!before.has(name)) symlinkSync(`..data/${name}`, join(this.path, name));
     for (const name of before) if (!after.has(name)) rmSync(join(this.path, name));
     this.#files = files;

@@ -43,7 +43,9 @@ class Primary {
 }
 
 function twoDatacenters(replicatesTokens = true) {
-  const [primary, catalog, clock] = [new Primary(), new Catalog(), new VirtualClock()];
+  const primary = new Primary();
+  const catalog = new Catalog();
+  const clock = new VirtualClock();
   const written: string[] = [];
   const write = async (command: AclCommand) => {
     written.push("id" in command ? `-${command.id}` : `+${("record" in command ? command.record : command.token).id}`);

@@ -102,7 +102,8 @@ describe("provider=atlas", () => {
   });
 
   it("provider=atlas renews its lease in time, backs off with one warning, and clamps the lease time", async () => {
-    const [clock, stop] = [new VirtualClock(), new AbortController()];
+    const clock = new VirtualClock();
+    const stop = new AbortController();
     const leases = [30_000, null, null, null, -5, 1e15, 30_000];
     const [requests, changed, logged]: [number[], number[], string[]] = [[], [], []];
     const httpClient: HttpClient = {

@@ -72,7 +72,8 @@ const agent = (n: number): StringMap => ({ pool: "lan", datacenter: "dc1", node:
 
 const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void>> = {
   async "the rendezvous server separates addresses by infrastructure, datacenter and gossip pool"(visitor) {
-    const [{ token }, other] = [await visitor.create(), await visitor.create("me/ab")];
+    const { token } = await visitor.create();
+    const other = await visitor.create("me/ab");
     await visitor.register(token, 1);
     await visitor.register(token, 2, { datacenter: "dc2" });
     await visitor.register(token, 2, { datacenter: "dc2", pool: "wan", address: "[fd00::2]:8302" });
@@ -84,7 +85,8 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
   },
 
   async "the rendezvous server returns the same 401 for missing, forged and other infrastructures' tokens"(visitor) {
-    const [{ token, id }, other] = [await visitor.create(), await visitor.create("me/b")];
+    const { token, id } = await visitor.create();
+    const other = await visitor.create("me/b");
     const refused = await visitor.find(token, { infrastructure: "no/such" });
     assert.equal(refused.status, 401);
     for (const wrong of ["", id, token.slice(0, -1), `${token}0`, other.token, suiteOptions.adminToken]) {
@@ -107,13 +109,15 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
   },
 
   async "the rendezvous server redeems a join code for one token, never sent or stored in plaintext"(visitor, subject) {
-    const [web, issuer] = [crypto as WebCrypto, { kind: "rendezvous", url: "https://meet" } as const];
+    const web = crypto as WebCrypto;
+    const issuer = { kind: "rendezvous", url: "https://meet" } as const;
     const { secret, keys } = await createCode(web, issuer);
     const deposit = await sealGrantForRendezvous(web, secret, { datacenter: "dc1", gossipKey: "the key" });
     const invite = { ...keys, ttl: 1000, usesMax: 1, infrastructure: "me/a", deposit };
     assert.equal((await visitor.send("POST", "/v1/admin/invites", "", invite)).status, 401);
     await visitor.send("POST", "/v1/admin/invites", suiteOptions.adminToken, invite);
-    const [own, thiefs] = [await createKeyPair(web), await createKeyPair(web)];
+    const own = await createKeyPair(web);
+    const thiefs = await createKeyPair(web);
     let received = "";
     const redeem = async (pair: typeof own) => {
       const enrollment = { issuer, secret, pair, node: "n1" };
@@ -151,7 +155,8 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
   },
 
   async "the rendezvous server keeps tokens, leases and revocations across a restart"(visitor, subject) {
-    const [kept, revoked] = [await visitor.create(), await visitor.create()];
+    const kept = await visitor.create();
+    const revoked = await visitor.create();
     await visitor.register(kept.token, 1);
     await visitor.register(revoked.token, 2, { node: "n1" });
     await visitor.admin("DELETE", `/${revoked.id}`);

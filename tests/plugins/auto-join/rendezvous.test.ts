@@ -17,7 +17,8 @@ import { rendezvousSuite, type Subject, suiteOptions } from "./rendezvous-suite.
 
 async function subjectOver(storage: RendezvousStorage, close = async (): Promise<void> => {}): Promise<Subject> {
   const audit: StringMap[] = [];
-  let [now, elapsed] = [0, 0];
+  let now = 0;
+  let elapsed = 0;
   const start = (): Promise<Rendezvous> =>
     createRendezvous({
       ...suiteOptions,
@@ -90,7 +91,8 @@ describe("the rendezvous server", () => {
     const post = async (path: string, body: object) =>
       (await fetch(new Request(`http://meet/v1/${path}`, { method: "POST", headers, body: JSON.stringify(body) }))).status;
     const count = async (prefix: string) => [...(await disk.list(prefix))].length;
-    const [web, issuer] = [createCrypto().web(), { kind: "rendezvous", url: "http://meet" } as const];
+    const web = createCrypto().web();
+    const issuer = { kind: "rendezvous", url: "http://meet" } as const;
     const { secret, keys } = await createCode(web, issuer);
     await post("admin/invites", { ...keys, ...defaultJoinCodeLimits, infrastructure: "me/a", deposit: "00" });
     const request = await sealRequest(web, { issuer, secret, pair: await createKeyPair(web), node: "new" });

@@ -50,7 +50,8 @@ const never = () => new Promise<never>(() => {});
 
 describe("retry_join with a discovery provider", () => {
   it("retry_join backs off while a provider finds nothing and stops calling it after the join", async () => {
-    let [calls, found] = [0, [] as string[]];
+    let calls = 0;
+    let found = [] as string[];
     const { clock, joined, error } = await joining({ discover: () => (++calls > 0 ? found : []) });
     await clock.advance(29_000);
     assert.deepEqual([calls, joined, error()], [5, [], "provider=mine: found no addresses"]);

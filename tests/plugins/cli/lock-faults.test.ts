@@ -7,8 +7,10 @@ import { sessionFields } from "../../support/registration.ts";
 import { createAgentUnderTest } from "../http/agent-under-test.ts";
 import { done, keysOf, lock, only, passSeconds, quiet } from "./lock-fixture.ts";
 
-const [lockFlags, semaphoreFlags] = [0x2ddccbc058a50c18n, 0xe0f69a2baa414de0n];
-const [first, second] = [sessionFields(1).id, sessionFields(2).id];
+const lockFlags = 0x2ddccbc058a50c18n;
+const semaphoreFlags = 0xe0f69a2baa414de0n;
+const first = sessionFields(1).id;
+const second = sessionFields(2).id;
 const slots = (...ids: string[]) => JSON.stringify({ Limit: 2, Holders: Object.fromEntries(ids.sort().map((id) => [id, true])) });
 
 /** Begins `consul lock`, which has sent nothing yet. The sessions `first` and `second` exist. */

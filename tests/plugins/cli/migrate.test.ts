@@ -37,7 +37,8 @@ interface Conditions {
 }
 
 async function consul(argv: readonly string[], { changesMax = Number.POSITIVE_INFINITY, context }: Conditions = {}) {
-  let [output, changes] = ["", 0];
+  let output = "";
+  let changes = 0;
   const print = (written: string): void => {
     output += written;
   };
@@ -321,7 +322,8 @@ describe("consul migrate undo", () => {
   const intentions = command(22, concat([encode("service-intentions"), encode({})]));
   const node = { Node: "new", ID: "1", NodeMeta };
   const health = (Status: string, ID = "1") => command(0, { Node: "new", ID, Check: { CheckID: "serfHealth", Status } });
-  const [alive, failed] = [health("passing"), health("critical")];
+  const alive = health("passing");
+  const failed = health("critical");
   const tagged = (tag: string) => command(0, { ...node, Service: { ID: "a", Tags: [tag], EnableTagOverride: true } });
   const removal = command(1, { Node: "new", ServiceID: "a" });
   const policy = (Description: string) =>
@@ -371,7 +373,8 @@ describe("consul migrate undo", () => {
   });
 
   it("`consul migrate back` with the same file continues the log that `undo` gave up", async () => {
-    const [dataDir, file] = [await ofProconsul(), await snapshot({ release: "1", logIndex: 3 })];
+    const dataDir = await ofProconsul();
+    const file = await snapshot({ release: "1", logIndex: 3 });
     await migrate("back", dataDir, file);
     const log = contentOf(join(withConsulLog(dataDir, [noop(termAfterMove(lastCommit) + 1)]), "raft"));
     assert.equal((await undo(dataDir)).code, 0);

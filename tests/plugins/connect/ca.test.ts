@@ -27,7 +27,8 @@ describe("the certificate authority", () => {
   it("the Connect CA signs only a valid service identity, and only for a token with service:write", async () => {
     await using agent = await createAgent({ config: { ...aclConfig, connect } });
     const token = await tokenWith(agent.fetch, 'service "web" { policy = "write" } service "db" { policy = "read" }');
-    const [first, second] = [await sign(agent, {}, token), await sign(agent, {}, token)];
+    const first = await sign(agent, {}, token);
+    const second = await sign(agent, {}, token);
     assert.equal(new X509Certificate(first.cert).subject, "CN=web.svc.default.aaaaaaaa.consul");
     assert.deepEqual([first.uri, first.notAfter - first.notBefore, second.index > first.index], [web, 7_200_000, true]);
     for (const other of ["db", "WEB"])
@@ -112,7 +113,8 @@ describe("the certificate authority", () => {
       const active = roots.find(({ id }) => id === activeId)!;
       const keyKind = { type: kind.PrivateKeyType ?? "ec", bits: kind.PrivateKeyBits ?? 256 };
       assert.deepEqual([roots.length, active.keyKind], [at + 2, keyKind]);
-      const [leaf, bridge] = [new X509Certificate((await sign(agent)).cert), new X509Certificate(active.intermediates[0]!)];
+      const leaf = new X509Certificate((await sign(agent)).cert);
+      const bridge = new X509Certificate(active.intermediates[0]!);
       assert.ok(leaf.verify(bridge.publicKey) && bridge.verify(new X509Certificate(before!.cert).publicKey));
       before = active;
     }
@@ -138,7 +140,8 @@ describe("the certificate authority", () => {
     const restore = async (body: ArrayBuffer) =>
       assert.equal(await (await agent.fetch("/v1/snapshot", { method: "PUT", body })).text(), "");
     const unused = await save();
-    const [roots, original] = [await get("/v1/connect/ca/roots"), await save()];
+    const roots = await get("/v1/connect/ca/roots");
+    const original = await save();
     await configure(agent, { PrivateKey: keys.privateKey });
     const rotated = await get("/v1/connect/ca/roots");
     assert.ok(rotated !== roots);

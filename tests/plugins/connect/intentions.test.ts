@@ -89,10 +89,8 @@ describe("intentions addressed by source and destination", () => {
     });
 
     it(`${role}: Connect authorize ignores intentions from a peer and denies when a JWT is required`, async () => {
-      const [local, remote] = [
-        { Name: "web", Action: "allow" },
-        { Name: "web", Peer: "east", Action: "allow" },
-      ];
+      const local = { Name: "web", Action: "allow" };
+      const remote = { Name: "web", Peer: "east", Action: "allow" };
       await send("PUT config", { ...head, Sources: [remote, { Name: "*", Action: "deny" }] });
       assert.equal(await verdict(/^Matched L4 intention: default\/\* .*Action: DENY/), false);
       assert.deepEqual(await send("GET connect/intentions/match?by=source&name=web").then(({ web }) => web.length), 1);
@@ -163,7 +161,8 @@ describe("service-intentions in config_entries.bootstrap", () => {
 describe("Connect authorize without a leader", () => {
   it("Connect authorize at a client without a leader serves cached targets and returns 500 for new ones", async () => {
     await using cluster = await createCluster({ servers: 2, clients: 1, config: { performance: { rpc_hold_timeout: "100ms" } } });
-    const [client, leader] = [cluster.clients[0]!, await cluster.leader()];
+    const client = cluster.clients[0]!;
+    const leader = await cluster.leader();
     const status = async (Target: string) => {
       const body = JSON.stringify({ Target, ClientCertURI: "spiffe://a.consul/ns/default/dc/dc1/svc/web" });
       return (await client.fetch("/v1/agent/connect/authorize", { method: "POST", body })).status;

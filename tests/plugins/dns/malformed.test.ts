@@ -129,7 +129,8 @@ describe("the records after a DNS question", () => {
   const v4 = subnet("0001 20 10 0a000001");
   const echoed = opt(subnet("0001 20 00 0a000001"));
   const v6 = opt(subnet(`0002 80 00 ${"20".repeat(16)}`));
-  const [one, two] = ["0000 0000 0001", "0000 0000 0002"];
+  const one = "0000 0000 0001";
+  const two = "0000 0000 0002";
   const cases: readonly [name: string, counts: string, records: string, optOfReply: string][] = [
     ["a subnet with a scope", one, opt(v4), echoed],
     ["a subnet between other options", one, opt(`${cookie}${v4}00030000`), echoed],

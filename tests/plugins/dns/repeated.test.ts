@@ -61,7 +61,8 @@ describe("repeated DNS queries", () => {
 
   it("a repeated DNS query returns the new address after the node or service changes", async () => {
     const on = await warm();
-    const [service, node] = [encodeQuery("web.service.consul", "A"), encodeQuery("node-a.node.consul", "A")];
+    const service = encodeQuery("web.service.consul", "A");
+    const node = encodeQuery("node-a.node.consul", "A");
     await responseTo(on, service);
     await responseTo(on, node);
     const { services, nodes } = on.agent.store;

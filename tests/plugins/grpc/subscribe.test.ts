@@ -22,7 +22,8 @@ import { fc } from "../../support/property.ts";
 /** A server whose clock stands still, unless `step` says how far each look at it moves it. */
 function serverWith({ step = 0, hidden = "" } = {}) {
   const catalog = new Catalog();
-  let [now, timers] = [0, 0];
+  let now = 0;
+  let timers = 0;
   const soon = (fire: () => void): void => {
     timers++;
     setImmediate(() => {
@@ -168,7 +169,8 @@ describe("gRPC Subscribe", () => {
     const clients = [server.subscribe("web"), server.subscribe("WEB"), server.subscribe("web", { Token: "other" })];
     await server.settled();
     const { instances } = server.catalog;
-    const [one, read] = [instances.one, [] as string[]];
+    const one = instances.one;
+    const read = [] as string[];
     Object.assign(instances, {
       one: (node: string, id: string) => read.push(id) && one(node, id),
       of: assert.fail,
@@ -204,7 +206,8 @@ describe("gRPC Subscribe", () => {
 
   it("gRPC Subscribe drops a slow subscriber with RESOURCE_EXHAUSTED and keeps serving the others", async () => {
     const server = serverWith();
-    const [slow, fast] = [server.subscribe("web"), server.subscribe("web")];
+    const slow = server.subscribe("web");
+    const fast = server.subscribe("web");
     slow.reading = new Promise(() => {});
     const tags = ["x".repeat(backlogBytesMax / 16)];
     for (let port = 1; port <= 20; port++) {
@@ -241,7 +244,8 @@ describe("gRPC Subscribe", () => {
   });
 
   it("gRPC Subscribe does not reveal whether a service that the token may not read exists", async () => {
-    const [without, withService] = [serverWith({ hidden: "web" }), serverWith({ hidden: "web" })];
+    const without = serverWith({ hidden: "web" });
+    const withService = serverWith({ hidden: "web" });
     for (const port of [1, 2, 3]) withService.apply(register("n", { port }));
     const [first, second] = [without, withService].map((server) => server.subscribe("web", { Token: "limited" }));
     await Promise.all([without.settled(), withService.settled()]);

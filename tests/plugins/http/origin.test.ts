@@ -8,7 +8,8 @@ import { assert, describe, it } from "../../support/harness.ts";
 type Outcome = "served" | "allowed_hosts" | "allowed_origins";
 type Row = readonly [name: string, line: string, headers: Readonly<Record<string, string>>, outcome: Outcome];
 
-const [read, write] = ["GET /v1/kv/a", "PUT /v1/kv/a"];
+const read = "GET /v1/kv/a";
+const write = "PUT /v1/kv/a";
 const encodings = { "Accept-Encoding": "gzip, deflate" };
 const at = (Host: string, more = {}) => ({ Host, "User-Agent": "Mozilla/5.0 Gecko/20100101", ...encodings, ...more });
 const from = (Origin: string, more = {}) => at("127.0.0.1:8500", { Origin, ...more });

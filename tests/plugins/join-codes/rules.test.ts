@@ -26,7 +26,9 @@ describe("the text of a join code", () => {
 
   it("parseCode rejects a join code that is truncated or has a wrong, missing, extra or swapped character", () => {
     for (let at = 0; at < code.length; at++) {
-      const [head, own, tail] = [code.slice(0, at), code.charAt(at), code.slice(at + 1)];
+      const head = code.slice(0, at);
+      const own = code.charAt(at);
+      const tail = code.slice(at + 1);
       const wrong = [..."0123456789abcdefghjkmnpqrstuvwxyz!", "", own + own].map((other) => head + other + tail);
       for (const typed of [...wrong, head, head + tail.charAt(0) + own + tail.slice(1)])
         if (typed !== code) assert.throws(() => parseCode(typed), /mistyped/);

@@ -117,7 +117,8 @@ describe("the instances of a Kubernetes Service", () => {
 
 describe("the name of a Kubernetes Service", () => {
   function nameOf(key: string, block: object = {}, annotations = {}): string {
-    const [settings, object] = [settingsOf(block), service(key, annotations)];
+    const settings = settingsOf(block);
+    const object = service(key, annotations);
     const { name } = readService(object, settings)!.template!;
     return validateName(settings, { namespace: object.metadata.namespace, name }) ?? name;
   }

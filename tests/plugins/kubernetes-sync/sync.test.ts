@@ -15,7 +15,9 @@ import { service, slice } from "./objects.ts";
 
 /** Each call of `lead` starts a new leadership, for which the API server has no objects. */
 function setUp() {
-  const [catalog, clock, logged] = [new Catalog(), new VirtualClock(), [] as string[]];
+  const catalog = new Catalog();
+  const clock = new VirtualClock();
+  const logged = [] as string[];
   const watchers = new Map<string, (object: Json, isDeleted: boolean) => void>();
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const warnings = new RaisedWarnings();

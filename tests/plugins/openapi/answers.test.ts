@@ -40,7 +40,8 @@ describe("the OpenAPI document", () => {
     it(`the OpenAPI document matches the recorded responses in ${name}`, () => {
       const exchanges = readExchanges(readFileSync(join(folder, name), "utf8"));
       const flaws = exchanges.flatMap(({ line, method, target, expected }) => {
-        const [key, response] = [contract.find(method, target), recordedResponse(expected)];
+        const key = contract.find(method, target);
+        const response = recordedResponse(expected);
         // The router answers these before any operation.
         if (response.status === 301 || response.status === 405 || method === "OPTIONS") return [];
         if (key === undefined)

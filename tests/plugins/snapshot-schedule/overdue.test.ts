@@ -6,7 +6,8 @@ import { RaisedWarnings } from "../../support/raised-warnings.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 it("only the leader raises scheduled-snapshots-failing for a snapshot that is overdue", async () => {
-  const [clock, warnings] = [new VirtualClock(), new RaisedWarnings()];
+  const clock = new VirtualClock();
+  const warnings = new RaisedWarnings();
   const success = { at: clock.wall() };
   const schedule = new Schedule({
     settings: { interval: 60_000 },

@@ -76,7 +76,8 @@ describe("a statsd sink", () => {
     const bind: Datagrams["bind"] = async (at) => ({ local: at, send: ({ host }) => sent.push(host), close: async () => {} });
     let addresses: readonly string[] | undefined;
     const resolve = async (): Promise<readonly string[]> => addresses ?? Promise.reject(new Error("no such host"));
-    const [warnings, collector] = [new RaisedWarnings(), { host: "collector", port: 8125 }];
+    const warnings = new RaisedWarnings();
+    const collector = { host: "collector", port: 8125 };
     const statsd = new StatsdSink({ clock, datagrams: { bind }, logger, warnings, to: collector, resolve });
     const minute = async (): Promise<void> => {
       await clock.advance(60_000);

@@ -182,7 +182,8 @@ export class Ledger {
 
   /** A follower acknowledges to a leader that still leads. */
   acknowledging(index: LogIndex, follower: RaftMachine, leader: RaftMachine): void {
-    const [here, there] = [follower.entryAt(index)?.term, leader.entryAt(index)?.term];
+    const here = follower.entryAt(index)?.term;
+    const there = leader.entryAt(index)?.term;
     check(
       here === undefined || there === undefined || here === there,
       "acknowledged means equal",

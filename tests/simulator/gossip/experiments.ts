@@ -408,7 +408,8 @@ export function placing(options: {
     };
   });
   const oneWay = (from: number, to: number): Millis => {
-    const [left, right] = [positions[from - 1], positions[to - 1]];
+    const left = positions[from - 1];
+    const right = positions[to - 1];
     if (left === undefined || right === undefined) return 0;
     return Math.sqrt((left.x - right.x) ** 2 + (left.y - right.y) ** 2) / 2 + (left.access + right.access) / 2;
   };

@@ -82,6 +82,8 @@ export class Trace {
 }
 
 function range(machine: RaftMachine): string {
-  const [first, commit, last] = [machine.firstIndex - 1, machine.commitIndex, machine.lastIndex];
+  const first = machine.firstIndex - 1;
+  const commit = machine.commitIndex;
+  const last = machine.lastIndex;
   return `${String(first).padStart(5)}..${String(commit).padStart(5)}..${String(last).padStart(5)}`;
 }

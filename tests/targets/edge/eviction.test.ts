@@ -46,7 +46,8 @@ describe("a Durable Object that is killed, evicted or asleep", () => {
 
   it("a Durable Object agent keeps a lock-delay across a restart and lets it expire while stopped", async (test) => {
     const { put, killUntil } = await start(test);
-    const [old, next] = [await put("/v1/session/create", { LockDelay: "60s" }), await put("/v1/session/create", {})];
+    const old = await put("/v1/session/create", { LockDelay: "60s" });
+    const next = await put("/v1/session/create", {});
     await put(`/v1/kv/lock?acquire=${old.ID}`);
     await put(`/v1/session/destroy/${old.ID}`);
     await killUntil(0);

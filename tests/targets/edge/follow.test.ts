@@ -98,7 +98,8 @@ describe("a Durable Object that follows a cluster", () => {
 
 describe("a standalone Durable Object", () => {
   it("a Durable Object agent runs an HTTP check by alarms and counts its failures across sleep", async (test) => {
-    let [status, runs] = [200, 0];
+    let status = 200;
+    let runs = 0;
     const url = await listen(test, (_, response) => void response.writeHead(status).end(`run ${++runs}`));
     const edge = await deploy(test, worker);
     const Check = { HTTP: url, Interval: "1s", Timeout: "1s", FailuresBeforeCritical: 2, FailuresBeforeWarning: 2 };

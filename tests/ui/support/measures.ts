@@ -72,7 +72,8 @@ export async function measureTyping(field: Locator, text: string): Promise<void>
 
 /** Writes 1,000 instances a second. `instance` must put the tag `v${round}` on the screen. */
 export async function measureChanges(page: Page, instance: (at: number, round: number) => object, site: Site): Promise<void> {
-  const [rounds, batch] = [Number(process.env["ROUNDS"] ?? 4), 50];
+  const rounds = Number(process.env["ROUNDS"] ?? 4);
+  const batch = 50;
   const meter = await meterOf(page);
   const drawings = await page.evaluateHandle(() => {
     const seen = { count: 0 };

@@ -10,7 +10,14 @@ const asideBytesMax = 16_384;
 /** A size has at most this many digits. That is enough for 2^52 bytes, and safe for `number`. */
 const sizeDigitsMax = 13;
 
-const [tab, lineFeed, carriageReturn, space, quote, colon, semicolon, backslash] = [9, 10, 13, 32, 34, 58, 59, 92];
+const tab = 9;
+const lineFeed = 10;
+const carriageReturn = 13;
+const space = 32;
+const quote = 34;
+const colon = 58;
+const semicolon = 59;
+const backslash = 92;
 
 type ParserState =
   | "size"

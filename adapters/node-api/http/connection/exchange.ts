@@ -212,7 +212,8 @@ function headOf(headers: Http2Headers, bytesMax: number): RequestHead | ParseFai
   const pseudo = new Map<string, string>();
   let lines = "";
   for (let at = 0; at < headers.length; at += 2) {
-    const [name, value] = [headers[at] as string, headers[at + 1] as string];
+    const name = headers[at] as string;
+    const value = headers[at + 1] as string;
     if (/[\r\n]/.test(value) || !/^:?[^\r\n:]+$/.test(name) || hopByHop.has(name)) return parseFailure(400, "invalid header");
     if (name.startsWith(":")) pseudo.set(name, value);
     else if (name !== "host" || !pseudo.has(":authority")) lines += `${name}: ${value}\r\n`;

@@ -188,7 +188,8 @@ async function* givingWay(
   content: Iterable<Bytes> | AsyncIterable<Bytes>,
   onEnd?: (bytes: number) => void,
 ): AsyncGenerator<Bytes> {
-  let [bytes, since] = [0, 0];
+  let bytes = 0;
+  let since = 0;
   for await (const piece of content) {
     yield piece;
     bytes += piece.length;

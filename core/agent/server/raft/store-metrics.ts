@@ -45,7 +45,9 @@ export class RequestAndApplyMetrics {
     });
     const counters = () => new LruCache<string, Counter>(servicesMax, { budget, entryBytes: 1024, newEntriesMax: 128 });
     const services = (prefix: string): CountServiceQuery => {
-      const [all, missing, tagged] = [counters(), counters(), counters()];
+      const all = counters();
+      const missing = counters();
+      const tagged = counters();
       return (service, tag, found) => {
         (all.get(service) ?? all.set(service, metrics.counter(`${prefix}.query`, { service }))).add(1);
         if (found === false)

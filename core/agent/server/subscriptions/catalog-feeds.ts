@@ -165,6 +165,7 @@ function routeOf(kind: "name" | "mesh", name: string): string {
 }
 
 function routesOf(service: ServiceRecord): readonly string[] {
-  const [own, inMesh] = [routeOf("name", service.service), connectDestinationName(service)];
+  const own = routeOf("name", service.service);
+  const inMesh = connectDestinationName(service);
   return inMesh === undefined ? [own] : [own, routeOf("mesh", inMesh)];
 }

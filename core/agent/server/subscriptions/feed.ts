@@ -68,7 +68,8 @@ export class ServiceHealthFeed {
 
   /** Prepares a change of one instance, unless the feed has it like that. Undefined removes it. */
   stage(key: string, instance: CheckServiceNode | undefined, index: LogIndex = 0): void {
-    const [old, fresh] = [this.instances.get(key), instance && this.#registration(instance, index)];
+    const old = this.instances.get(key);
+    const fresh = instance && this.#registration(instance, index);
     const isSame = old === undefined || fresh === undefined ? old === fresh : equalBytes(old.payload, fresh.payload);
     if (isSame) this.#staged.delete(key);
     else

@@ -166,7 +166,9 @@ export class Subscriber {
 
   /** Searches the feed in turns for another hidden instance, if the known one has left it. */
   async #findHidden(): Promise<void> {
-    const [last, { instances }, { turns }] = [this.#hidden, this.#feed, this.#options];
+    const last = this.#hidden;
+    const { instances } = this.#feed;
+    const { turns } = this.#options;
     const known = last && instances.get(serviceInstanceKey(last));
     if (last === undefined || (known !== undefined && !this.#sees(known))) return;
     for (const instance of instances.values()) {

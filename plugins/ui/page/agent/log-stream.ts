@@ -68,7 +68,8 @@ export function useLog(level: string, isPaused: boolean): ReadonlySignal<Followe
 
 async function readLines(response: Response, onLines: (lines: readonly string[]) => void, stop: AbortSignal): Promise<void> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-  let [unfinished, waiting] = ["", [] as string[]];
+  let unfinished = "";
+  let waiting = [] as string[];
   const draw = () => waiting.length > 0 && !stop.aborted && onLines(waiting.splice(0));
   const timer = setInterval(draw, drawInterval);
   try {

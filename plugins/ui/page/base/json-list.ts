@@ -1,6 +1,9 @@
 import type { Steps } from "../../../../core/limits/steps.ts";
 
-const [quote, backslash, openBrace, closeBrace] = [0x22, 0x5c, 0x7b, 0x7d];
+const quote = 0x22;
+const backslash = 0x5c;
+const openBrace = 0x7b;
+const closeBrace = 0x7d;
 
 /**
  * Parses a JSON list of objects with a pause after each, since a megabyte at once takes most of a

@@ -30,7 +30,8 @@ let expiry: ReturnType<typeof setTimeout> | undefined;
 
 /** A check stops being "starting" without any change of the catalog, so a timer reads it again. */
 function timeStartingChecks(records: readonly NodeRecord[]): void {
-  const [known, time] = [firstSeen, Date.now()];
+  const known = firstSeen;
+  const time = Date.now();
   let soonest = Infinity;
   firstSeen = new Map();
   for (const { Checks } of records)

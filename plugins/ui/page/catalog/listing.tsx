@@ -184,7 +184,8 @@ function Selected({
   const select = (some: readonly Listed[]) => () => {
     selection.value = new Set(some.map(({ name }) => name));
   };
-  const [maintain, remove] = [maintenanceCommand(chosen), removeCommand(chosen)];
+  const maintain = maintenanceCommand(chosen);
+  const remove = removeCommand(chosen);
   useCommands([maintain, remove].filter((command) => command !== undefined));
   useKeys({ Escape: select([]) });
   if (chosen.length === 0) select([])();

@@ -96,7 +96,8 @@ export function registrationSpansOf(changes: readonly Change[]): RegistrationSpa
     if ((Kind !== "service" && Kind !== "node") || (Before && After)) continue;
     const { Node: node } = (After ?? Before)!;
     const { ID: id, Service: service } = Kind === "service" ? (After ?? Before)! : { ID: "", Service: "" };
-    const [key, time] = [nodeScopedKey(node, id), Date.parse(Time)];
+    const key = nodeScopedKey(node, id);
+    const time = Date.parse(Time);
     const registration = { node, id, service, from: After ? time : -Infinity, to: After ? Infinity : time };
     const begun = open.get(key);
     if (begun) begun.to = time;
@@ -120,7 +121,8 @@ export function healthPeriodsOf(lifetimes: readonly RegistrationWithFailures[], 
   const steps: { time: number; lifetime: RegistrationWithFailures; state: CheckState; begins: boolean }[] = [];
   for (const lifetime of lifetimes)
     for (const { from, to, health: state } of [{ ...lifetime, health: "ok" as const }, ...lifetime.spans]) {
-      const [start, end] = [Math.max(from, lifetime.from), Math.min(to, lifetime.to)];
+      const start = Math.max(from, lifetime.from);
+      const end = Math.min(to, lifetime.to);
       if (start < end) steps.push({ time: start, lifetime, state, begins: true }, { time: end, lifetime, state, begins: false });
     }
   steps.sort((a, b) => (a.time < b.time ? -1 : Number(a.time > b.time)));

@@ -21,7 +21,8 @@ export function MemberCountsCard({ lost }: { lost: readonly Node[] }) {
   const members = useMembers();
   if (!members) return null;
   const count = (status: number) => members.filter(({ Status }) => Status === status).length;
-  const [alive, failed] = [count(memberStatus.alive), count(memberStatus.failed)];
+  const alive = count(memberStatus.alive);
+  const failed = count(memberStatus.failed);
   return (
     <Card title={t.members} beside={<span class="faint small">{formatCount(members.length)}</span>}>
       <dl class="kv pad census">

@@ -36,7 +36,8 @@ const axisRounds = 20;
 function radiusOf(roundTrip: number): number {
   const above = scale.findIndex(([time]) => time >= roundTrip);
   if (above <= 0) return scale.at(above)![1];
-  const [[from, inner], [to, outer]] = [scale[above - 1]!, scale[above]!];
+  const [from, inner] = scale[above - 1]!;
+  const [to, outer] = scale[above]!;
   return inner + ((outer - inner) * Math.log(roundTrip / from)) / Math.log(to / from);
 }
 

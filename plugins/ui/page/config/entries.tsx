@@ -136,7 +136,8 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
   const live = useLive<Entry>(path);
   const text = live.data ? editableJsonOf(live.data) : undefined;
   const save = async (fields: Fields, base: string) => {
-    const [current, typed] = [await readCurrent(path), identityOf(fields)];
+    const current = await readCurrent(path);
+    const typed = identityOf(fields);
     if (typed.kind !== current.Kind || typed.name !== nameOf(current)) throw new Error(t.fixedIdentity);
     if (editableJsonOf(current) !== base) return editableJsonOf(current);
     if (!(await put(fields, current.ModifyIndex))) return editableJsonOf(await readCurrent(path));

@@ -172,7 +172,8 @@ function tellCheck(
   const { since, isNew = false } = failingSince.get(key) ?? {};
   const lasted = since === undefined ? undefined : at - since;
   if (Before?.Status === After?.Status) return { ...about, verb: "checkChanged", detail: Name };
-  const [from, to] = [Before && stateBefore(Before, After, lasted ?? Infinity, isNew), After && checkState(After)];
+  const from = Before && stateBefore(Before, After, lasted ?? Infinity, isNew);
+  const to = After && checkState(After);
   if (to === null || to === "ok") failingSince.delete(key);
   else failingSince.set(key, { since: from === "starting" ? at : (since ?? at), isNew: to === "starting" });
 

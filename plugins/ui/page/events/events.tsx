@@ -91,7 +91,8 @@ function Events({ catalog }: { catalog: Catalog }) {
 
 function readFilters(): { about: string; topic: string; period: Period | undefined } {
   const text = (name: string) => route.value.query.get(name) ?? "";
-  const [from, to] = [Date.parse(text("from")), Date.parse(text("to"))];
+  const from = Date.parse(text("from"));
+  const to = Date.parse(text("to"));
   return {
     about: text("about"),
     topic: text("kind"),

@@ -34,7 +34,8 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
     setPosition({ first: Math.max(0, first) });
     scrollTo(0, 0);
   };
-  const [newer, older] = [() => leafTo(first - rowsMax), () => leafTo(first + rowsMax)];
+  const newer = () => leafTo(first - rowsMax);
+  const older = () => leafTo(first + rowsMax);
   const move = (step: number) => () => {
     const lines = [...(list.current?.querySelectorAll("li:has(a)") ?? [])];
     lines[lines.findIndex((line) => line.matches(":focus-within")) + step]?.querySelector("a")?.focus();

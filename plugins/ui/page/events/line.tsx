@@ -95,7 +95,8 @@ function Consequences({ group, loss }: LineProps) {
     .sort((a, b) => a.left - b.left);
   const count = carried.length + group.consequences.length;
   if (count === 0 && !loss) return null;
-  const [services, others] = [carried.slice(0, consequencesMax), group.consequences.slice(0, consequencesMax)];
+  const services = carried.slice(0, consequencesMax);
+  const others = group.consequences.slice(0, consequencesMax);
   const untold = count - services.length - others.length;
   return (
     <div class="small dim therefore">

@@ -12,7 +12,8 @@ import { intentionHref, isQueryableName, useCheck, useMatch } from "./store.ts";
 export function Check() {
   const [SourceName = "", DestinationName = ""] = ["source", "destination"].map((name) => route.value.query.get(name) ?? "");
   const [form, setForm] = useState({ source: SourceName, destination: DestinationName });
-  const [source, destination] = [form.source.trim(), form.destination.trim()];
+  const source = form.source.trim();
+  const destination = form.destination.trim();
   // An answer must not stand under another question.
   const isSubmitted = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
   const error = validateNames([source, destination]);

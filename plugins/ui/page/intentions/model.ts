@@ -124,7 +124,8 @@ function neighbourOf(
 
 /** The calls from and to `name` that the registrations of proxies declare. */
 export function declaredNeighbours(name: string, services: readonly Service[], datacenter: string) {
-  const [upstreams, downstreams] = [new Map<string, UpstreamOrDownstream>(), new Map<string, UpstreamOrDownstream>()];
+  const upstreams = new Map<string, UpstreamOrDownstream>();
+  const downstreams = new Map<string, UpstreamOrDownstream>();
   const proxies = services.flatMap(({ instances }) => instances.flatMap((instance) => [instance, ...instance.sidecars]));
   for (const { record } of proxies) {
     const caller = record.Proxy?.DestinationServiceName;

@@ -20,7 +20,8 @@ export function RoundTrips({ node, catalog }: { node: Node; catalog: Catalog }) 
     .map((other) => ({ other, millis: roundTrip(other) }))
     .filter(({ millis }) => Number.isFinite(millis))
     .sort((a, b) => a.millis - b.millis);
-  const [middle, farthest] = [trips[trips.length >> 1], trips.at(-1)];
+  const middle = trips[trips.length >> 1];
+  const farthest = trips.at(-1);
   if (middle === undefined || farthest === undefined) return null;
   const caption = ({ other, millis }: typeof middle) => `${displayName(other.name)}, ${millis.toFixed(millis < 10 ? 1 : 0)} ms`;
   const piles = [...groupBy(trips, ({ millis }) => String(xOf(millis))).values()].map((pile) => pile.slice(0, pileMax));

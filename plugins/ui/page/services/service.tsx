@@ -117,7 +117,8 @@ function Verdict({ service, since }: { service: Service; since: number | undefin
     );
   if (health === "ok" || health === "lost") return <p class="dim verdict">{t.allPass(instances.length)}</p>;
   const cause = underlyingStateOf(health) as keyof typeof t.states;
-  const [inDns, healthy] = [instances.filter(isInDns).length, healthyCountOf(service)];
+  const inDns = instances.filter(isInDns).length;
+  const healthy = healthyCountOf(service);
   return (
     <p class="dim verdict">
       {cause !== health && <b>{t.verdict(healthLabels[health])}</b>}

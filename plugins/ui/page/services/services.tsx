@@ -55,7 +55,8 @@ function Services({ catalog }: { catalog: Catalog }) {
     { label: common.tags, class: "optional-1" },
   ];
   const cells = (service: Service) => {
-    const [inDns, all] = [service.instances.filter(isInDns).length, service.instances.length];
+    const inDns = service.instances.filter(isInDns).length;
+    const all = service.instances.length;
     return (
       <>
         <NameCell subject={service} />

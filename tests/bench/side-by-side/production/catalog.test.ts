@@ -7,7 +7,8 @@ describe("the catalog of the production workload", () => {
   });
 
   it("inventCatalog() generates different instances and popular services for a different seed", () => {
-    const [one, other] = [inventCatalog(seeded(7), 0.01), inventCatalog(seeded(8), 0.01)];
+    const one = inventCatalog(seeded(7), 0.01);
+    const other = inventCatalog(seeded(8), 0.01);
     assert.ok(one.instances.every(({ id }, at) => id !== other.instances[at]?.id));
     assert.ok(one.popular.some(({ name }, at) => name !== other.popular[at]?.name));
   });

@@ -44,7 +44,8 @@ export class Watchers {
    */
   async start({ targets, tokens }: Deployment, services: readonly Service[], count: number): Promise<void> {
     const begin = async (at: number, path: string, service?: Service): Promise<void> => {
-      const [target, token] = [targets[at % 2] as RunningAgent, tokens[at % tokens.length] as string];
+      const target = targets[at % 2] as RunningAgent;
+      const token = tokens[at % tokens.length] as string;
       const watcher: Watcher = { target, path, token, service, expected: new Map() };
       const first = await call(target, "GET", path, { token });
       this.#traffic.succeeded("watch", first);

@@ -50,7 +50,8 @@ describe("the ACL caches", () => {
   });
 
   it("a response that tokens with different permissions can share counts towards the cache budget", async () => {
-    const [fixture, bytes] = [new Fixture(), 1_000_000];
+    const fixture = new Fixture();
+    const bytes = 1_000_000;
     fixture.grant("t", "node:n1:read");
     const options = { token: "t", consistency: "default" } as const;
     await fixture.aclStore.readShared<"nodes", object>({
@@ -85,7 +86,8 @@ describe("the ACL caches", () => {
   });
 
   it("the ACL caches do not keep the long name of a query", async () => {
-    const [fixture, prefix] = [new Fixture(), "k".repeat(100_000)];
+    const fixture = new Fixture();
+    const prefix = "k".repeat(100_000);
     fixture.grant("t", "key:a:read");
     await fixture.read("t", { ...keys, prefix });
     assert.ok(fixture.cacheBudget.bytes < prefix.length);

@@ -37,7 +37,8 @@ describe("eviction from the ACL caches", () => {
       }
       return fixture.cacheBudget.bytes;
     };
-    const [before, after] = [await bytesAfter(100, 400), await bytesAfter(400, 700)];
+    const before = await bytesAfter(100, 400);
+    const after = await bytesAfter(400, 700);
     assert.ok(after < 1.01 * before, `${before} bytes, then ${after}`);
   });
 
@@ -55,7 +56,8 @@ describe("eviction from the ACL caches", () => {
         }
         return fixture.cacheBudget.bytes;
       };
-      const [before, after] = [await bytesAfter(100, 400), await bytesAfter(400, 700)];
+      const before = await bytesAfter(100, 400);
+      const after = await bytesAfter(400, 700);
       assert.ok(after < 1.01 * before, `${before} bytes, then ${after}`);
     });
 

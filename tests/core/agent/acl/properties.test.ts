@@ -108,7 +108,8 @@ function expected(fixture: Fixture, rights: Rights, query: Query): unknown {
     case "changes":
       return whole<"changes">(query).flatMap((change): (Change | RetentionHorizon)[] => {
         if (change.kind === "horizon" || change.kind === "reset" || change.kind === "ready") return [change];
-        const [[before], [after]] = [kept([change.before]), kept([change.after])];
+        const [before] = kept([change.before]);
+        const [after] = kept([change.after]);
         return before || after ? [{ ...change, before, after } as Change] : [];
       });
     case "nodeDump":

@@ -84,7 +84,8 @@ describe("the permissions of queries", () => {
   }))
     for (const kind of kinds.split(/\s+/))
       it(`the query ${kind} is denied without the ACL rule ${rule}`, async () => {
-        const [fixture, query] = [new Fixture(), { ...fields, ...ofMesh, kind } as Query];
+        const fixture = new Fixture();
+        const query = { ...fields, ...ofMesh, kind } as Query;
         fixture.grant("t", rule);
         await read(fixture, query);
         fixture.grant("t", "");
@@ -200,7 +201,8 @@ describe("ACL-filtered answers", () => {
     });
 
   it("a read transaction reports a denied operation among its errors", async () => {
-    const [fixture, query] = [fixtureWith(), txnRead(kvOp("check-index", "a/1"))];
+    const fixture = fixtureWith();
+    const query = txnRead(kvOp("check-index", "a/1"));
     for (const { result } of [await read(fixture, query), (await fixture.read("t", query)).rendered])
       assert.match(JSON.stringify(result), /^{"results":\[\],"errors":\[{"opIndex":0,"what":"Permission denied/);
   });
@@ -406,7 +408,8 @@ describe("requests to AclStore", () => {
   });
 
   it("a blocking query under ACLs rejects when its client cancels it", async () => {
-    const [fixture, cancel] = [fixtureWith(), new CancelSource()];
+    const fixture = fixtureWith();
+    const cancel = new CancelSource();
     const waiting = fixture.aclStore.readShared(shared, { minIndex: fixture.catalog.lastIndex, wait: 0, cancel });
     await settle();
     cancel.abort();

@@ -165,7 +165,8 @@ describe("watches of a caller", () => {
       fixture.apply(putRole("r"));
       fixture.grant("t", "", { roles: linksTo("r") });
       fixture.grant("u", "");
-      const [caller, told] = [await fixture.acl.resolve("t"), [] as string[]];
+      const caller = await fixture.acl.resolve("t");
+      const told = [] as string[];
       const watch = (name: string) => fixture.acl.watch(caller, () => told.push(name));
       for (const other of ["u", ""]) fixture.acl.watch(await fixture.acl.resolve(other), () => told.push("other"));
       const closeAgain = watch("closed");

@@ -22,7 +22,8 @@ function filled(): Fixture {
 
 describe("prepared queries, config entries and intentions", () => {
   it("prepared queries, config entries and intentions survive a snapshot and restore", () => {
-    const [{ catalog }, restored] = [filled(), new Catalog()];
+    const { catalog } = filled();
+    const restored = new Catalog();
     const restoring = restored.restore();
     for (const bytes of catalog.snapshot()) restoring.push(bytes);
     restoring.finish();
@@ -82,7 +83,8 @@ describe("a secondary datacenter", () => {
   });
 
   it("intention replication copies only the difference and rejects an ACL-filtered list", async () => {
-    const [primary, secondary] = [filled(), filled()];
+    const primary = filled();
+    const secondary = filled();
     primary.apply({ kind: "intentionDelete", id: "b" }, putIntention("c", "api => db"));
     const parts = {
       clock: secondary.clock,

@@ -80,7 +80,8 @@ for (const [size, instances] of [
       const read = (token: string, minIndex = 0) => watchers.read(token, health, minIndex);
       const [wide, narrow] = await watchers.until(Promise.all([read("wide"), read("t0")]));
       assert.ok(wide.text.includes("secret") && !narrow.text.includes("secret"));
-      const [woken, waiting] = [read("wide", wide.index), read("t0", narrow.index)];
+      const woken = read("wide", wide.index);
+      const waiting = read("t0", narrow.index);
       while (watchers.fixture.shared.counts.waiters < 2) await watchers.until(settle());
       watchers.fixture.apply(instance("secret", "web", "another"));
       assert.ok((await watchers.until(woken)).text.includes("another"));
@@ -97,7 +98,8 @@ describe("encoded responses for tokens with different permissions", () => {
       ({ on: "service", verb: "set", node, service: { ...serviceFields("web"), modifyIndex: 0 } }) as const;
     watchers.fixture.apply(registration("other"), { kind: "txn", ops: [set("open"), set("other")], now: 0 });
     watchers.fixture.grant("other", "service:web:read node:other:read");
-    const [first, second] = [await watchers.read("t0", health), await watchers.read("other", health)];
+    const first = await watchers.read("t0", health);
+    const second = await watchers.read("other", health);
     assert.equal(first.index, second.index);
     assert.ok(!first.text.includes("other") && !second.text.includes("open"));
   });
@@ -107,7 +109,8 @@ describe("encoded responses for tokens with different permissions", () => {
     watchers.fixture.apply(instance("gone", "web", "web"));
     watchers.fixture.apply({ kind: "deregister", node: "gone", serviceId: "web", checkId: undefined, now: 0 });
     watchers.fixture.grant("saw", "service:web:read node:open:read node:gone:read");
-    const [saw, other] = [await watchers.read("saw", health), await watchers.read("t0", health)];
+    const saw = await watchers.read("saw", health);
+    const other = await watchers.read("t0", health);
     assert.equal(saw.text, other.text);
     assert.ok(other.index < saw.index);
   });

@@ -245,7 +245,8 @@ describe("registrations that are authorized when the log entry is applied", () =
   ] as const) {
     it(`registering ${title} is denied after one log entry and changes no row or index`, async () => {
       const fixture = fixtureWith(rules);
-      const [before, entries] = [state(fixture), fixture.catalog.lastIndex];
+      const before = state(fixture);
+      const entries = fixture.catalog.lastIndex;
       await assert.rejects(fixture.aclStore.write(command, asT), denial);
       assert.deepEqual(state(fixture), before);
       assert.equal(fixture.catalog.lastIndex, entries + 1);

@@ -12,7 +12,12 @@ import { settle } from "../../../support/virtual-clock.ts";
 import { Bench, exited, response } from "./bench.ts";
 
 const hexOf = (value: number, bytes: number): string => value.toString(16).padStart(2 * bytes, "0");
-const [data, headers, reset, settings, ping, continuation] = [0, 1, 3, 4, 6, 9];
+const data = 0;
+const headers = 1;
+const reset = 3;
+const settings = 4;
+const ping = 6;
+const continuation = 9;
 const frame = (type: number, flags: number, payload = ""): string =>
   hexOf(payload.length / 2, 3) +
   hexOf(type, 1) +

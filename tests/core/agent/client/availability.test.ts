@@ -62,7 +62,9 @@ describe("probeAvailability", () => {
     });
 
   it('probeAvailability reports "down" only if every known server is down', async () => {
-    const [down, unknown, up] = [fails("connection-refused"), fails("connection-closed"), answers("ACL not found")];
+    const down = fails("connection-refused");
+    const unknown = fails("connection-closed");
+    const up = answers("ACL not found");
     assert.deepEqual(
       [await probe(), await probe(down, down), await probe(down, unknown), await probe(down, unknown, up)],
       ["down", "down", "unknown", "up"],

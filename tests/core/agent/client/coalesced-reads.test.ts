@@ -31,7 +31,8 @@ describe("CoalescedReads", () => {
 
   it("CoalescedReads cancels a shared RPC only when all its readers have cancelled", async () => {
     const { read, calls, resolveAll } = setUp();
-    const [first, second] = [new CancelSource(), new CancelSource()];
+    const first = new CancelSource();
+    const second = new CancelSource();
     const results = [read("a"), read("a", first)];
     first.abort();
     results.push(read("a", second), read("a"));

@@ -4,7 +4,9 @@ import { constantRandom, settle, VirtualClock } from "../../../support/virtual-c
 import { recordingLogger } from "../../endpoints/rpc-pair.ts";
 
 const named = (name: string): KnownServer => ({ name, address: { host: name, port: 8300 } });
-const [follower, leader, successor] = [named("follower"), named("leader"), named("successor")];
+const follower = named("follower");
+const leader = named("leader");
+const successor = named("successor");
 
 /** A client agent that is connected to a follower. */
 function createClient() {

@@ -11,7 +11,8 @@ import { registration } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
 function server(alarms?: ReturnType<typeof memoryAlarms>) {
-  const [clock, catalog] = [new VirtualClock(), new Catalog()];
+  const clock = new VirtualClock();
+  const catalog = new Catalog();
   const log = { isFailing: false, batches: [] as number[] };
   const apply = (command: Command): CommandResult => {
     const result = catalog.apply(catalog.lastIndex + 1, command);

@@ -21,7 +21,8 @@ import { loggerInto } from "../local/fixture.ts";
 function timers(destroy: (id: string, at: number) => Promise<void>, cost = 0) {
   const world = new World(1);
   const given = world.host("a").runtime.clock;
-  let [spent, turns] = [0, 0];
+  let spent = 0;
+  let turns = 0;
   const clock: Clock = {
     wall: () => given.wall(),
     after: (delay, fire) =>
@@ -110,13 +111,11 @@ const idOf = (number: number): string => sessionFields(number).id;
 
 /** A new leader that finds sessions with these TTLs, numbered from 0. A write takes 5 ms. */
 function leaderWith(ttls: readonly string[], alarms?: ReturnType<typeof memoryAlarms>) {
-  const [clock, catalog, proposed, log, samples] = [
-    new VirtualClock(),
-    new Catalog(),
-    [] as string[],
-    [] as string[],
-    [] as string[],
-  ];
+  const clock = new VirtualClock();
+  const catalog = new Catalog();
+  const proposed = [] as string[];
+  const log = [] as string[];
+  const samples = [] as string[];
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   apply(registration("n1"));
   for (const [number, ttl] of ttls.entries()) apply({ kind: "sessionCreate", session: sessionFields(number, { ttl }), now: 0 });

@@ -520,7 +520,8 @@ async function duration(clock: VirtualClock, wait: Promise<void>, meanwhile: () 
 }
 
 describe("AntiEntropy.sent", () => {
-  const [web, c] = [[serviceKey("web")], [checkKey("c")]];
+  const web = [serviceKey("web")];
+  const c = [checkKey("c")];
 
   it("AntiEntropy.sent is not resolved by a write that began before the change", async () => {
     const { clock, state, catalog, sync } = await withSlowCatalog();

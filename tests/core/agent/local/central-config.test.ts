@@ -22,7 +22,8 @@ async function agentOn(disk = new Map<string, Uint8Array>()) {
     delete: async (name: string) => disk.delete(name),
   };
   const watches = new Map<(found: object) => void, string>();
-  const [log, onErrors] = [[] as string[], [] as ((error: Error) => void)[]];
+  const log = [] as string[];
+  const onErrors = [] as ((error: Error) => void)[];
   const logger = loggerInto(log);
   function follow(
     { kind, name }: Record<string, string>,

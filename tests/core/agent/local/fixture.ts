@@ -149,7 +149,9 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const { clock = new VirtualClock(), disk = createDisk(), servers = new Servers(), clusterSize = 1 } = surroundings;
   const config = { ...defaults, checkUpdateInterval: 10_000, ...given } as AgentConfig;
   const node: ReturnType<AntiEntropyOptions["node"]> = { ...ownNode, taggedAddresses: {}, meta: {} };
-  const [log, state, hooks] = [[] as string[], new LocalState(clock), createHooks(() => {})];
+  const log = [] as string[];
+  const state = new LocalState(clock);
+  const hooks = createHooks(() => {});
   const ports = { state, clock, random: constantRandom(0.5), logger: loggerInto(log), warnings: new RaisedWarnings() };
   const cluster = { members: (pool: string) => new Array(pool === "lan" ? clusterSize : 0) };
   const sync = new AntiEntropy({

@@ -36,7 +36,8 @@ function diskWith(contents: Readonly<Record<string, string>>, { isFull = false }
 
 describe("persisted registrations", () => {
   it("a service persisted under both its MD5 and SHA-256 file names keeps only the MD5 file", async () => {
-    const [md5, sha256] = [nameOf("services", "md5", "web"), nameOf("services", "sha256", "web")];
+    const md5 = nameOf("services", "md5", "web");
+    const sha256 = nameOf("services", "sha256", "web");
     const { disk, persisted } = diskWith({ [sha256]: ofConsul(1), [md5]: ofConsul(2) });
     assert.deepEqual(
       (await persisted.services()).map(({ port }) => port),

@@ -56,7 +56,10 @@ function deregisterKnown(local: Registrations, kind: "service" | "check", id: st
 
 function randomRequest(registrations: Registrations, random: Random, version: number): Request {
   const id = services[randomBelow(random, services.length)] as string;
-  const [notes, extra, maintenance, sidecar] = [String(version), `${id} extra`, serviceMaintenanceId(id), sidecarName(id)];
+  const notes = String(version);
+  const extra = `${id} extra`;
+  const maintenance = serviceMaintenanceId(id);
+  const sidecar = sidecarName(id);
   const noChecks = { [`${id} 0`]: undefined, [`${id} 1`]: undefined, [extra]: undefined, [maintenance]: undefined };
   const check = (checkId: string) => checkDefinition({ id: checkId, name: checkId, notes, ttl: 10_000 });
   const request = (name: string, sets: Versions, done: Promise<unknown>) => ({ name: `${version}: ${name} ${id}`, sets, done });
@@ -103,7 +106,9 @@ async function finished<Result>(disk: SimulatedFileSystem, work: Promise<Result>
 }
 
 async function start(disk: SimulatedFileSystem, random: Random) {
-  const [clock, state, files] = [new VirtualClock(), new LocalState({ wall: () => 0 }), new NodeFileStore(root, [], disk.calls)];
+  const clock = new VirtualClock();
+  const state = new LocalState({ wall: () => 0 });
+  const files = new NodeFileStore(root, [], disk.calls);
   const persisted = createLocalPersistence({ files, crypto, clock, logger: silent });
   const registrations = new Registrations({
     pluginTypes: noPluginTypes,

@@ -20,7 +20,11 @@ async function booted({
   mayHideSessions = false,
   sessions = [bound, free],
 } = {}) {
-  const [clock, disk, servers, log, node] = [new VirtualClock(), createDisk(), new Servers(), [] as string[], { ...ownNode }];
+  const clock = new VirtualClock();
+  const disk = createDisk();
+  const servers = new Servers();
+  const log = [] as string[];
+  const node = { ...ownNode };
   for (const [name, content] of Object.entries(files)) await disk.put(name, utf8(content));
   disk.changes = 0;
   servers.register({ checks: [checkFields("disk"), checkFields("serfHealth")] });

@@ -102,8 +102,10 @@ class Federation {
 
 async function federation(keys: readonly Uint8Array[] = [new Uint8Array(32).fill(1)]) {
   const all = new Federation();
-  const [lan1, wan1] = [await all.pool("lan", "s1", keys), await all.pool("wan", "s1.dc1", keys)];
-  const [lan2, wan2] = [await all.pool("lan", "s2", keys), await all.pool("wan", "s2.dc2", keys)];
+  const lan1 = await all.pool("lan", "s1", keys);
+  const wan1 = await all.pool("wan", "s1.dc1", keys);
+  const lan2 = await all.pool("lan", "s2", keys);
+  const wan2 = await all.pool("wan", "s2.dc2", keys);
   const client = await all.pool("lan", "c1", keys);
   await all.join(wan2.pool, wan1.at);
   await all.join(client.pool, lan1.at);

@@ -352,7 +352,8 @@ describe("a cluster that has begun with a snapshot", () => {
     const world = new World();
     world.set("a", "restored");
     world.queryCache.expectLostIndexes(world.clock.monotonic() + 1000);
-    const [ahead, current] = [world.begin(world.key("a"), 2), world.begin(world.key("a"), 1)];
+    const ahead = world.begin(world.key("a"), 2);
+    const current = world.begin(world.key("a"), 1);
     await world.clock.advance(999);
     assert.equal(ahead.page, undefined);
     await world.clock.advance(1);

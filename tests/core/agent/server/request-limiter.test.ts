@@ -84,7 +84,8 @@ describe("RequestLimiter", () => {
   });
 
   it("RequestLimiter classifies methods as Consul does, and counts an unknown one as a read", () => {
-    const [reads, writes] = [setUp({ readRate: 0 }), setUp({ writeRate: 0 })];
+    const reads = setUp({ readRate: 0 });
+    const writes = setUp({ writeRate: 0 });
     const typeOf = (method: string): string => {
       if (reads.call(method) !== "ok") return "read";
       return writes.call(method) === "ok" ? "exempt" : "write";

@@ -19,7 +19,8 @@ describe("Subscriber", () => {
       } as CheckServiceNode);
     feed.publish(1);
     // A turn lasts for ten checks of permissions.
-    let [checks, checksMax] = [0, 0];
+    let checks = 0;
+    let checksMax = 0;
     const turns = {
       get over() {
         return checks >= 10;

@@ -43,7 +43,8 @@ describe("provider=exec", () => {
     assert.rejects(find(exec("no-such-program")), /exited with \d+: .*no-such-program/));
 
   it("provider=exec kills a hanging command when discovery is cancelled", async () => {
-    const [path, cancel] = [join(folder, "pid"), new CancelSource()];
+    const path = join(folder, "pid");
+    const cancel = new CancelSource();
     const source = `(await import("node:fs")).writeFileSync(${JSON.stringify(path)}, String(process.pid)); stay();`;
     const ended = assert.rejects(find(exec(withoutFork(source)), "lan", cancel), /cancel/);
     const pid = await waitFor(() => readFile(path, "utf8").catch(() => ""), Boolean);

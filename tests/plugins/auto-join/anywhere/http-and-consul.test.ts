@@ -36,7 +36,8 @@ describe("provider=http", () => {
 
   play("provider=http sends its token and client certificate only to a trusted server", async (scene) => {
     const { url, requests } = await serve(scene, '["a"]', "200 OK", tlsOptions("server", { verifyPeer: true }));
-    const [folder, { caPem, certificatePem, keyPem }] = [temporaryFolder(), tlsOptions("client")];
+    const folder = temporaryFolder();
+    const { caPem, certificatePem, keyPem } = tlsOptions("client");
     const [ca, ...others] = Object.entries({ ca: caPem?.[0], cert: certificatePem, key: keyPem, token: "sesame\n" }).map(
       ([name, content = ""]) => {
         writeFileSync(join(folder, name), content);

@@ -83,7 +83,8 @@ class Lan {
 }
 
 function instance(label: string, hosts: readonly string[], { ttl = 10, txt = "a=b", of = service } = {}): Answer[] {
-  const [name, target] = [`${label}.${of}`, `${label}.local`];
+  const name = `${label}.${of}`;
+  const target = `${label}.local`;
   return [
     ...hosts.map((data): Answer => ({ type: data.includes(":") ? "AAAA" : "A", name: target, ttl, data })),
     { type: "TXT", name, ttl, data: txt },
@@ -144,7 +145,8 @@ describe("mDNS queries", () => {
 
 describe("the mDNS responder", () => {
   it("the mDNS responder answers only on-link queries for its service, rate-limited, until stopped", async () => {
-    const [lan, cancel] = [new Lan(), new CancelSource()];
+    const lan = new Lan();
+    const cancel = new CancelSource();
     await announce(
       lan.runtime,
       lan.interfaces,

@@ -49,8 +49,11 @@ export async function serving<Result>(api: Api, act: (port: number) => Promise<R
     limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 1000 },
     async fetch(received) {
       const request = received as Request;
-      const [url, body, headers] = [new URL(request.url), await request.text(), Object.fromEntries(request.headers)];
-      const [query, form] = [Object.fromEntries(url.searchParams), Object.fromEntries(new URLSearchParams(body))];
+      const url = new URL(request.url);
+      const body = await request.text();
+      const headers = Object.fromEntries(request.headers);
+      const query = Object.fromEntries(url.searchParams);
+      const form = Object.fromEntries(new URLSearchParams(body));
       try {
         return await api({ method: request.method, url, query, headers, body, form });
       } catch (error) {

@@ -197,7 +197,8 @@ describe("cloud auto-join with a faulty API", () => {
   });
 
   it("cloud auto-join honours a Retry-After of seconds, but not one of an hour", async () => {
-    const [waits, pauses] = [["3", "3600"], [] as number[]];
+    const waits = ["3", "3600"];
+    const pauses = [] as number[];
     const busy = withApi(() => new Response("", { status: 429, headers: { "retry-after": waits.shift() as string } }));
     await assert.rejects(discover(entry, { ...busy, pauses }), /status 429/);
     assert.deepEqual(pauses, [3000]);
@@ -233,7 +234,8 @@ describe("HTTP helpers of auto-join providers", () => {
   it("auto-join fetchJson yields to the event loop while parsing a large response", async () => {
     const pods = Array.from({ length: 1000 }, (_, at) => pod(`é${at}€`));
     const caller = callerOf(() => Response.json(pods));
-    let [now, turns] = [0, 0];
+    let now = 0;
+    let turns = 0;
     const soon = (fire: () => void) => {
       turns++;
       fire();

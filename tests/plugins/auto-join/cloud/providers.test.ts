@@ -12,7 +12,8 @@ import { smallApis } from "./small-clouds.ts";
 const metadata = "http://169.254.169.254";
 
 describe("provider=aws address selection", () => {
-  const [apis, entry] = [awsApis, `aws region=eu-west-1 ${readerKeys} tag_key=role`];
+  const apis = awsApis;
+  const entry = `aws region=eu-west-1 ${readerKeys} tag_key=role`;
   const servers = `${entry} tag_value=server`;
   itGives(
     "provider=aws returns public IPv4 addresses with addr_type=public_v4",
@@ -50,7 +51,8 @@ describe("provider=aws address selection", () => {
 });
 
 describe("provider=aws credentials", () => {
-  const [apis, bare] = [awsApis, "aws tag_key=role tag_value=server"];
+  const apis = awsApis;
+  const bare = "aws tag_key=role tag_value=server";
   const entry = `${bare} region=eu-west-1`;
   const variables = (id: string) => ({ AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: `secret/${id}` });
   const keys = (id: string) => `aws_access_key_id = ${id} ; mine\r\naws_secret_access_key=secret/${id}\r\n`;
@@ -162,7 +164,8 @@ describe("provider=aws credentials", () => {
 
 describe("gce", () => {
   const inside = { apis: { ...gceApis, [metadata]: googleMetadata } };
-  const [entry, label] = ["gce project_name=shop tag_value=server", "label_key=stage label_value=live"];
+  const entry = "gce project_name=shop tag_value=server";
+  const label = "label_key=stage label_value=live";
   const outside = (tokens: Api) => ({ ...gceApis, "https://oauth2.googleapis.com": tokens });
   itGives("provider=gce filters by label and includes IPv6-only instances", `gce ${label}`, inside, "10.0.0.1 fd20::8 10.0.0.3");
   itGives("provider=gce filters by tag and label together", `${entry} ${label}`, inside, "10.0.0.1 10.0.0.3");
@@ -209,7 +212,9 @@ describe("gce", () => {
 });
 
 describe("azure", () => {
-  const [apis, entry, set] = [azureApis, "azure tag_name=role tag_value=server", "resource_group=group vm_scale_set=set"];
+  const apis = azureApis;
+  const entry = "azure tag_name=role tag_value=server";
+  const set = "resource_group=group vm_scale_set=set";
   const env = { ARM_SUBSCRIPTION_ID: "sub", ARM_TENANT_ID: "tenant", ARM_CLIENT_ID: "client" };
   itGives(
     "provider=azure finds the IPv4 and IPv6 addresses of a VM scale set",
@@ -258,7 +263,8 @@ describe("digitalocean", () => {
 });
 
 describe("hetzner", () => {
-  const [setting, entry] = [{ apis: smallApis, env: { HCLOUD_TOKEN: validToken } }, 'hetzner label_selector="role=server"'];
+  const setting = { apis: smallApis, env: { HCLOUD_TOKEN: validToken } };
+  const entry = 'hetzner label_selector="role=server"';
   itGives("provider=hetzner filters by location", `${entry} location=fsn1`, setting, "10.0.0.1 10.0.0.3");
   itGives("provider=hetzner skips blocked public addresses", `${entry} address_type=public_v4`, setting, "192.0.2.1");
   itGives(

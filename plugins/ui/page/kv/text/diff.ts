@@ -21,7 +21,8 @@ const changedLinesMax = 1000;
 
 /** The edits that turn one version into the other, from top to bottom. */
 export function editsOf({ before, after }: BeforeAndAfter): readonly Edit[] {
-  const [old, fresh] = [before.split("\n"), after.split("\n")];
+  const old = before.split("\n");
+  const fresh = after.split("\n");
   const parts = diffArrays(old, fresh, { maxEditLength: changedLinesMax });
   if (parts === undefined) return [{ start: 0, end: old.length, lines: fresh }];
   const edits: Edit[] = [];

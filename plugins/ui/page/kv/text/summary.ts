@@ -21,7 +21,8 @@ export function summarizeDiff(versions: BeforeAndAfter): DiffSummary {
   const [edit] = edits;
   if (edit !== undefined && edits.length === 1 && added === 1 && removed === 1) {
     const lines = before.split("\n");
-    const [old, fresh] = [parseSettingLine(lines[edit.start]), parseSettingLine(edit.lines[0])];
+    const old = parseSettingLine(lines[edit.start]);
+    const fresh = parseSettingLine(edit.lines[0]);
     if (old && old.name === fresh?.name && old.value !== fresh.value && [old.value, fresh.value].every(isShort))
       return { kind: "setting", path: nestedSettingPath(lines, edit.start), before: old.value, after: fresh.value };
   }

@@ -42,7 +42,9 @@ export function restoreLineEndings(
   { before, typed }: { readonly before: string; readonly typed: string },
   usualEnd: string,
 ): string {
-  const [old, fresh, ends] = [before.split(lineEnds), typed.split("\n"), before.match(lineEnds) ?? []];
+  const old = before.split(lineEnds);
+  const fresh = typed.split("\n");
+  const ends = before.match(lineEnds) ?? [];
   const changed = fresh.findIndex((line, at) => line !== old[at]);
   const added = fresh.length - old.length;
   const endOf = (at: number) => (changed < 0 || at < changed ? ends[at] : at - added >= changed ? ends[at - added] : undefined);

@@ -82,7 +82,8 @@ function Change({ version, previous }: { version: Version; previous: Version | u
 function changeText(version: Version, previous: Version | undefined): string {
   if (version.Deleted) return t.deleted;
   if (version.CreateIndex === version.Version) return t.created;
-  const [before, after] = [previous && textOf(previous), textOf(version)];
+  const before = previous && textOf(previous);
+  const after = textOf(version);
   if (before === undefined || after === undefined) return sizeText(version);
   const summary = summarizeDiff({ before, after });
   if (summary.kind === "setting") return displayName(`${summary.path} ${summary.before} → ${summary.after}`);

@@ -47,7 +47,8 @@ function rangeOf(names: readonly string[], prefix: string): { readonly start: nu
 }
 
 function firstWhere(names: readonly string[], holds: (name: string) => boolean): number {
-  let [low, high] = [0, names.length];
+  let low = 0;
+  let high = names.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (holds(names[middle] as string)) high = middle;
