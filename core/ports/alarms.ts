@@ -1,21 +1,22 @@
 import type { EpochMillis } from "../types/ids.ts";
 
 /**
- * Deadlines that outlast the agent, on a platform that stops it at any moment and starts it again
- * unnoticed. Elsewhere a start gives every session and check its full time. Here that would let
- * them live forever.
+ * Persistent deadlines, for platforms that may stop the agent at any moment and restart it
+ * transparently. On other platforms, a restart resets the TTL of every session and check. Here,
+ * frequent restarts would keep them from ever expiring.
  *
- * A change is durable before the next answer leaves the agent. An item that the agent neither gets
- * nor sets while it starts has no owner, and is dropped.
+ * Every change is durable before the agent sends its next response. An alarm that the agent neither
+ * gets nor sets during startup is considered orphaned, and is deleted.
  */
 export interface Alarms {
   get<Note>(name: string): Alarm<Note> | undefined;
   /**
-   * `dueMin` saves a write if the item is only postponed: after a crash, it may then have one of
-   * its earlier deadlines, but none before `dueMin`. With 0, any of them is acceptable.
+   * Creates or replaces an alarm. `dueMin` lets the adapter skip a write when the alarm is only
+   * postponed: after a crash, the alarm may then have one of its earlier deadlines, but none before
+   * `dueMin`. With 0, any earlier deadline is acceptable.
    */
   set<Note>(name: string, item: Alarm<Note>, dueMin?: EpochMillis): void;
-  /** Harmless when there is no such item. */
+  /** Deletes an alarm. Does nothing if it does not exist. */
   delete(name: string): void;
   /** Keeps the agent from sleeping until the first call of the returned function. */
   keepAwake(): () => void;
@@ -23,10 +24,10 @@ export interface Alarms {
 
 export interface Alarm<Note> {
   /**
-   * The platform runs the agent at this time, and holds requests back until the owner has moved or
-   * deleted the item. It is wall time, because no other clock outlasts a process.
+   * When the platform wakes the agent. Requests are then delayed until the alarm's owner has
+   * rescheduled or deleted it. This is wall-clock time, because no other clock survives a restart.
    */
   readonly due?: EpochMillis | undefined;
-  /** The facts that the owner needs to go on. They must survive JSON. */
+  /** The state that the owner needs to resume after a restart. Must be JSON-serializable. */
   readonly note?: Note;
 }

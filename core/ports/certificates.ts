@@ -1,31 +1,32 @@
 /**
- * Makes and reads X.509 certificates. Keys, certificates and requests are PEM texts. A text that
- * cannot be read rejects with `rejected`.
+ * Creates and parses X.509 certificates. Keys, certificates and signing requests are PEM strings.
+ * Methods reject with the code `rejected` if their input cannot be parsed.
  */
 export interface Certificates {
-  /** Default: the curve P-256, as in Consul. */
+  /** Generates a key pair. Default: ECDSA with the curve P-256, as in Consul. */
   createKeys(kind?: KeyKind): Promise<KeyPair>;
-  /** Finds the public half of a private key. Rejects if the key is weak. */
+  /** Derives the public key from a private key. Rejects if the key is weak. */
   readKey(privateKey: string): Promise<KeyPair>;
-  /** Makes a self-signed certificate that may sign others. Default: with new keys. */
+  /** Creates a self-signed CA certificate. Generates a new key pair unless `keys` is given. */
   createAuthority(fields: CaCertificateFields, keys?: KeyPair): Promise<CertificateWithKey>;
   /**
-   * Signs a certificate that may not sign others. The CA's key is ECDSA or RSA. Rejects if
-   * that key does not belong to the CA's certificate.
+   * Issues a leaf certificate, which cannot sign other certificates. The CA's key is ECDSA or RSA.
+   * Rejects if that key does not belong to the CA's certificate.
    */
   issue(authority: CertificateWithKey, publicKey: string, fields: LeafFields): Promise<string>;
-  /** Like `issue`, for a certificate that may sign leaves, but no further CAs. */
+  /** Issues an intermediate CA certificate, which can sign leaf certificates but not other CAs. */
   issueIntermediate(authority: CertificateWithKey, publicKey: string, fields: CaCertificateFields): Promise<string>;
   /** Cross-signs another CA (subject, key, limits), so its leaf certificates chain to both. */
   crossSign(authority: CertificateWithKey, cert: string, validity: Validity): Promise<string>;
-  /** Makes a certificate signing request (PKCS #10). */
+  /** Creates a certificate signing request (PKCS #10). */
   createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string>;
   /**
-   * Rejects unless the request is signed by its own key, that key is strong, and its names are of
-   * the three kinds in {@link SubjectAltNames}. The subject and all other wishes are ignored.
+   * Parses a certificate signing request. Rejects unless it is signed by its own key, that key is
+   * strong, and its names are of the three kinds in {@link SubjectAltNames}. The subject and all
+   * other requested attributes are ignored.
    */
   readRequest(pem: string): Promise<SubjectAltNames & { readonly publicKey: string }>;
-  /** Reads the first certificate of a text. Does not verify it. */
+  /** Parses the first certificate in a PEM string, without verifying it. */
   describe(pem: string): Promise<CertificateInfo>;
 }
 
@@ -53,7 +54,7 @@ export interface SubjectAltNames {
   readonly uris: readonly string[];
 }
 
-/** In milliseconds since 1970. A certificate keeps whole seconds. */
+/** The validity period, in milliseconds since 1970. Certificates store only whole seconds. */
 export interface Validity {
   readonly notBefore: number;
   readonly notAfter: number;
@@ -61,7 +62,7 @@ export interface Validity {
 
 interface CommonFields extends Partial<SubjectAltNames>, Validity {
   readonly commonName: string;
-  /** The parts of the subject before the common name: a short name or an OID, and a value. */
+  /** The subject's attributes before the common name, as pairs of short name (or OID) and value. */
   readonly subject?: readonly (readonly [string, string])[];
   /** Hexadecimal. Default: 16 random bytes. */
   readonly serial?: string;
@@ -73,18 +74,21 @@ export interface CaCertificateFields extends CommonFields {
 }
 
 export interface LeafFields extends CommonFields {
-  /** The extended key usage. None: any. */
+  /** The extended key usages. An empty list allows any usage. */
   readonly usages: readonly ("serverAuth" | "clientAuth")[];
 }
 
 export interface CertificateInfo extends SubjectAltNames, Validity {
-  /** Hexadecimal, as are the next two. */
+  /** The serial number. Like `keyId` and `fingerprint`, it is hexadecimal. */
   readonly serial: string;
   /** The subject key identifier, or "". */
   readonly keyId: string;
-  /** SHA-1 of the certificate, by which Consul names a root. */
+  /** The SHA-1 hash of the certificate, which Consul uses as the ID of a CA root. */
   readonly fingerprint: string;
-  /** Equal keys have equal texts, also in a {@link KeyPair}. */
+  /**
+   * The public key in canonical PEM, so it can be compared as a string, also with a
+   * {@link KeyPair}.
+   */
   readonly publicKey: string;
   readonly keyKind: KeyKind;
   /** Whether it may sign certificates. */

@@ -4,17 +4,22 @@ import type { TimeZone } from "../values/time-zone.ts";
 
 /** A pending callback of a {@link Clock}. */
 export interface Timer {
-  /** Keeps `fire` from being called. Harmless when it was called already. */
+  /** Cancels the timer. Does nothing if it has already fired. */
   cancel(): void;
 }
 
 /** Time and timers, in milliseconds. Tests and simulations replace it with virtual time. */
 export interface Clock {
-  /** Never goes back. Its origin is unknown, so only differences are meaningful. */
+  /**
+   * The monotonic time. It never decreases, and only differences between readings are meaningful.
+   */
   monotonic(): Millis;
-  /** The wall-clock time, which may jump. For people and for records, never for timeouts. */
+  /**
+   * The wall-clock time, which may jump. Use it for display and for stored timestamps, never for
+   * timeouts.
+   */
   wall(): EpochMillis;
-  /** The machine's time zone, for times that people read. Left out: UTC. */
+  /** The machine's time zone, for displaying times. Default: UTC. */
   readonly zone?: TimeZone;
   /**
    * Calls `fire` once, no earlier than `delay` from now. Delays beyond 2^31 ms work, too. A
@@ -22,29 +27,34 @@ export interface Clock {
    */
   after(delay: Millis, fire: () => void): Timer;
   /**
-   * A clock whose timers wait after a pause of this process, until it has read its sockets
-   * (core/time/pause-aware-clock.ts). Left out: no timer waits.
+   * A variant of this clock for timeouts. After the process has been paused, it delays its timers
+   * until pending socket input has been read (core/time/pause-aware-clock.ts). If it is undefined,
+   * timers are never delayed.
    */
   readonly pauseAware?: Clock;
   /**
-   * Only in a pause-aware clock: the monotonic time up to which this process has had the chance to
-   * read all that has arrived. It never goes back, and is the present except shortly after a pause.
+   * Returns the monotonic time up to which the process has had a chance to read all network input.
+   * It never decreases, and equals the current time except shortly after a pause. Only pause-aware
+   * clocks have this method.
    */
   readUntil?(): Millis;
   /**
-   * Calls `fire` once, after everything that is ready now has run, but without waiting for anything
-   * else. So the work of many requests that arrived together can be done together. Repeated calls
-   * do not keep sockets from being read. Without this method, microtasks are used.
+   * Calls `fire` once, after all work that is ready now has run, like `setImmediate`. This lets
+   * requests that arrived together be processed as one batch. Repeated calls do not starve socket
+   * reads. If a clock lacks this method, callers use a microtask.
    */
   soon?(fire: () => void): void;
 }
 
-/** The clock by which a silence of others is judged. */
+/** Returns the clock to use for timeouts that decide whether a peer is unresponsive. */
 export function pauseAwareClock(clock: Clock): Clock {
   return clock.pauseAware ?? clock;
 }
 
-/** The latest deadline that may count as missed. For owners of one timer for many deadlines. */
+/**
+ * Returns the latest deadline that may be treated as missed. It is for code that tracks many
+ * deadlines with a single timer.
+ */
 export function missedDeadlineCutoff(clock: Clock): Millis {
   return clock.readUntil?.() ?? clock.monotonic();
 }

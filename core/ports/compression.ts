@@ -1,15 +1,15 @@
 import type { Bytes } from "../types/bytes.ts";
 
 /**
- * gzip as a stream, so that neither side is ever in memory as a whole. Ending an iteration early
- * releases the rest.
+ * Streaming gzip, which never holds the whole input or output in memory. Stopping an iteration
+ * early releases its resources.
  */
 export interface Compression {
   gzip(content: AsyncIterable<Bytes>): AsyncGenerator<Bytes>;
   /**
-   * Compresses the body of a reply, quickly rather than tightly, and without the cost of a stream.
-   * Returns a promise if that would take longer than a turn. Absent where the platform has only
-   * streams.
+   * Compresses a response body without the overhead of a stream, favoring speed over size. Returns
+   * a promise if the work would block the event loop for longer than a turn. Undefined on platforms
+   * that only support streaming compression.
    */
   gzipWhole?(content: Bytes): Bytes | Promise<Bytes>;
   /**

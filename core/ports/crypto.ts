@@ -1,7 +1,7 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { WebCrypto } from "./web-crypto.ts";
 
-/** Lengths of AES-GCM, in bytes. */
+/** The lengths of the AES-GCM nonce and authentication tag, in bytes. */
 export const nonceLength = 12;
 export const tagLength = 16;
 
@@ -11,7 +11,10 @@ export const tagLength = 16;
  */
 export interface Crypto {
   randomBytes(length: number): Bytes;
-  /** 16 bytes. For file names that Consul derives from service IDs, not for security. */
+  /**
+   * Returns the 16-byte MD5 hash. Only for file names that Consul derives from service IDs; it is
+   * not secure.
+   */
   md5(content: Bytes): Bytes;
   /** Starts a SHA-256 hash of content that may come in pieces. */
   sha256(): Sha256;
@@ -20,15 +23,17 @@ export interface Crypto {
    * the nonce 12.
    */
   seal(key: Bytes, nonce: Bytes, plain: Bytes, extra: Bytes): Bytes;
-  /** Decrypts. Undefined when the content is not authentic. */
+  /** Decrypts the output of `seal`. Returns undefined if authentication fails. */
   open(key: Bytes, nonce: Bytes, sealed: Bytes, extra: Bytes): Bytes | undefined;
-  /** For rare work that must also run where only the standards of the web exist. */
+  /**
+   * Returns the WebCrypto API, for infrequent operations that must also run on web-only runtimes.
+   */
   web(): WebCrypto;
 }
 
 export interface Sha256 {
   update(piece: Bytes): this;
-  /** 32 bytes. Ends the hash: every later call throws. */
+  /** Finalizes the hash and returns its 32 bytes. Any later call throws. */
   digest(): Bytes;
 }
 

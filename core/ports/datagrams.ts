@@ -9,15 +9,15 @@ export interface Datagrams {
   /** @unstable The largest payload that can be sent, if the system allows less than UDP does. */
   readonly payloadBytesMax?: number;
   /**
-   * Port 0 picks a free port. Rejects with `address-in-use` when the port is taken, and with
-   * `exhausted`.
+   * Binds a socket. Port 0 picks a free port. Rejects with `address-in-use` if the port is taken,
+   * or with `exhausted` if the system is out of file descriptors or memory.
    */
   bind(at: Address, receive: (packet: Packet) => void, options?: BindOptions): Promise<DatagramSocket>;
   /**
-   * Sends one datagram from a socket of its own to an address, whose host may also be a name.
-   * Resolves to the first answer, or to undefined if none came in time. Rejects with
-   * `connection-refused` and Go's message if the other machine says that nobody listens there, and
-   * with `cancelled`. Left out where there are no such sockets.
+   * Sends one datagram from a temporary socket. The host may be a name. Resolves with the first
+   * response, or with undefined on timeout. Rejects with `cancelled`, or with `connection-refused`
+   * and Go's error message if the remote machine reports that the port is closed. Undefined on
+   * runtimes without such sockets.
    */
   exchange?(
     to: Address,
@@ -25,11 +25,11 @@ export interface Datagrams {
     options: { readonly timeout: Millis; readonly cancel?: Cancel },
   ): Promise<Bytes | undefined>;
   /**
-   * Opens a socket at the port of a multicast group, which other sockets and programs may share.
-   * A datagram that it sends to `group` leaves through the interface of `via`, and reaches all
+   * Opens a socket at the port of a multicast group, which other sockets and programs may share. A
+   * datagram that it sends to `group` leaves through the interface of `via`, and reaches all
    * members there, including this socket. It may also receive from other interfaces, and datagrams
    * that were sent to its port directly. Rejects as `bind` does, and with `not-supported` if the
-   * interface cannot join. Left out where there is no multicast.
+   * interface cannot join. Undefined on runtimes without multicast.
    */
   joinGroup?(group: Address, via: MulticastInterface, receive: (packet: Packet) => void): Promise<DatagramSocket>;
 }
@@ -39,13 +39,14 @@ export type MulticastInterface = Pick<NetworkAddress, "name" | "address">;
 
 interface BindOptions {
   /**
-   * For servers. If the socket listens at all addresses of the machine, what is sent to the very
-   * object `from` of a packet leaves from the address to which that packet was sent.
+   * For servers that listen on a wildcard address. A reply is then sent from the address at which
+   * the request arrived, provided that `send` is passed the packet's own `from` object, not a copy.
    */
   readonly repliesFromDestination?: boolean;
   /**
-   * Trades order for speed: a packet may be passed on after the `Clock.soon` of its turn. Not for a
-   * protocol that takes silence for a failure.
+   * Delivers packets in batches, which is faster, but a packet may be delivered after the
+   * `Clock.soon` callbacks of the turn in which it arrived. Do not use it for protocols that treat
+   * a missing response as a failure.
    */
   readonly inBatches?: boolean;
 }
@@ -60,7 +61,7 @@ export interface Packet {
   readonly receivedAt: Millis;
 }
 
-/** A bound UDP socket. `local` has the port that it got. */
+/** A bound UDP socket. `local` contains the port that was actually assigned. */
 export interface DatagramSocket {
   readonly local: Address;
   /**

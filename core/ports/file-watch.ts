@@ -1,13 +1,14 @@
 /** Reports when files change, whoever changes them. */
 export interface FileWatch {
   /**
-   * Calls `changed` once when it has begun to watch, so that nothing is missed that changed before.
-   * After that, calls it when something at `paths` has changed and has then been stable for a
-   * second or more. Several changes may be one call. The returned function ends it.
+   * Watches `paths`, and returns a function that stops watching. `changed` is called once when the
+   * watch is established, so that the caller does not miss earlier changes. After that, it is
+   * called when something has changed and then stayed unchanged for at least a second. Several
+   * changes may be reported by one call.
    *
-   * A path may name a file or a directory. A directory stands for the files in it, but not for
-   * those in directories below it. Symbolic links are followed, and a link that now leads elsewhere
-   * is a change. A path may be missing, and come to exist later.
+   * A path may name a file or a directory. Directories are not watched recursively. Symbolic links
+   * are followed, and changing a link's target counts as a change. A path does not have to exist
+   * yet.
    */
   follow(paths: readonly string[], changed: () => void): () => void;
 }

@@ -23,52 +23,56 @@ export interface Host {
   /** How many file descriptors may be open; undefined when unlimited or unknown. */
   fileDescriptorsMax(): number | undefined;
   memory(): { readonly residentBytes: number; readonly heapUsedBytes: number; readonly heapTotalBytes: number };
-  /** The resources that this process uses. Left out where the runtime does not tell. */
+  /** Returns this process's resource usage. Undefined if the runtime does not report it. */
   processUsage?(): Promise<ProcessUsage>;
-  /** `architecture` is Go's name, such as "amd64". `count` is how many this process may use. */
+  /**
+   * Describes the CPUs. `architecture` is Go's name, such as "amd64", and `count` is the number of
+   * CPUs available to this process.
+   */
   processors?(): { readonly architecture: string; readonly count: number };
 
   /**
-   * A UUID that this machine always has, the same as Consul makes. Undefined if the machine has no
-   * ID of its own.
+   * Returns a stable UUID for this machine, derived in the same way as in Consul. Resolves with
+   * undefined if the machine has no ID.
    */
   machineUuid?(): Promise<string | undefined>;
 
   /**
-   * Facts about the machine and its load, for `/v1/agent/host`. Where they are not available, this
-   * is left out or rejects with `not-supported`.
+   * Returns information about the machine and its load, for `/v1/agent/host`. If that is not
+   * available, the method is undefined or rejects with `not-supported`.
    */
   report?(): Promise<HostReport>;
-  /** Left out where a program cannot look into itself. */
+  /** Returns the profiler. Undefined on runtimes that do not support profiling. */
   profiler?(): Promise<Profiler>;
-  /** @unstable Left out where there is no service manager. */
+  /** @unstable Returns how to query an OS service. Undefined without a service manager. */
   serviceQuery?(name: string): Promise<ServiceQuery>;
   /** @unstable The default of DOCKER_HOST, where that is not the usual Unix socket. */
   readonly dockerHost?: string;
-  /** @unstable Replaces each separator by "/". Left out where paths have no other separator. */
+  /** @unstable Replaces each path separator with "/". Undefined if "/" is the only separator. */
   withSlashes?(path: string): string;
 
   /**
-   * Rejects with Go's error text: "open nope.json: no such file or directory".
+   * Reads a whole file. Rejects with Go's error message, such as "open nope.json: no such file or
+   * directory".
    *
-   * Set `checksLinks` for a file in a data directory, or one that others get to see. Root then
-   * follows another user's link only to something that this user owns. `readPieces` and all calls
-   * that write always make that check.
+   * Set `checksLinks` for a file in a data directory, or one whose content is shown to others. When
+   * running as root, another user's symbolic link is then followed only if that user also owns its
+   * target. `readPieces` and all methods that write always perform this check.
    */
   readFile(path: string, options?: { readonly checksLinks?: boolean }): Promise<Bytes>;
-  /** Like `readFile`, for a file of any size. The file is open until the loop ends. */
+  /** Reads a file of any size in chunks. The file stays open until the iteration ends. */
   readPieces(path: string): AsyncIterable<Bytes>;
-  /** If `content` throws, rejects with that error, and leaves what was written. */
+  /** Writes a file. If `content` throws, rejects with that error and leaves the partial file. */
   writeFile(path: string, content: ByteContent, mode?: number): Promise<void>;
   /**
-   * Like `writeFile`, but rejects if anything has this name, even a link that leads nowhere.
-   * Secrets are written this way, because another user may have prepared the name.
+   * Like `writeFile`, but rejects if the path exists, even as a dangling symbolic link. Use it for
+   * secrets, because another user may have created the path in advance.
    */
   createFile(path: string, content: ByteContent, mode: number): Promise<void>;
   removeFile(path: string): Promise<void>;
   /**
    * Replaces the file at `to` atomically and durably. The content of `from` is on disk before that.
-   * A directory is renamed as it is, and replaces nothing that has content.
+   * A directory is only renamed, and cannot replace a target that is not empty.
    */
   renameFile(from: string, to: string): Promise<void>;
   /** Undefined when nothing exists at `path`. Follows links. */
@@ -80,44 +84,47 @@ export interface Host {
   makeDirectory(path: string): Promise<void>;
   appendFile(path: string, content: Bytes): Promise<void>;
 
-  /** Return when everything was written, however slow the reader is. */
+  /** `stdout` and `stderr` block until everything is written, however slow the reader is. */
   stdout(text: string | Bytes): void;
   stderr(text: string): void;
   /**
-   * From now on, `stdout` and `stderr` return at once, for a process that must go on whatever its
-   * readers do. They take whole lines. Lines wait in memory while nobody reads them. Beyond a limit
-   * they are dropped, and a line that `missing` formats says how many.
+   * Makes `stdout` and `stderr` non-blocking, for a process that must keep running even if nobody
+   * reads its output. Callers must then write whole lines. Lines are buffered in memory up to a
+   * limit. Further lines are dropped, and a notice formatted by `missing` reports how many.
    */
   outputInBackground(missing: (lines: number) => string): void;
   /** Resolves when all lines were written, or when the readers have been blocked for a second. */
   outputWritten(): Promise<void>;
   /** All of standard input, up to `bytesMax`. Rejects with `too-large` beyond that. */
   stdin(bytesMax: number): Promise<Bytes>;
-  /** Calls `receive` at each such signal, until cancelled. Other stop requests count as SIGTERM. */
+  /**
+   * Calls `receive` at each such signal, until cancelled. Other requests to terminate are reported
+   * as SIGTERM.
+   */
   onSignal(signal: "SIGINT" | "SIGTERM" | "SIGHUP" | "SIGUSR1", receive: () => void, cancel?: Cancel): void;
   /**
-   * Tells the service manager (systemd) that started this process what it does. Does nothing if
-   * there is none. Throws if it cannot be told.
+   * Reports this process's state to the service manager (systemd) that started it. Does nothing if
+   * there is none. Throws if the notification cannot be sent.
    */
   notifyServiceManager(state: SystemdNotifyState): void;
   /**
    * Writes a line to the machine's log daemon. `priority` is syslog's: eight times the facility,
-   * plus the severity. Throws if no daemon takes it. Left out where the system has no syslog.
+   * plus the severity. Throws if no daemon accepts it. Undefined on systems without syslog.
    */
   syslog?(line: { readonly priority: number; readonly message: string }): void;
   /**
-   * Ends the process after standard output and standard error are flushed. If output was lost, as
-   * on a full disk, a `code` of 0 becomes another one.
+   * Flushes standard output and standard error, then exits. If output was lost, for example on a
+   * full disk, a `code` of 0 is replaced with a non-zero code.
    */
   exit(code: number): never;
   /**
-   * Ends the process at once, as `signal` does when nobody handles it. For a process that hangs in
-   * a system call, because some runtimes wait for such calls at `exit`.
+   * Terminates the process immediately, as an unhandled `signal` would. Use it when a system call
+   * hangs, because some runtimes wait for pending system calls in `exit`.
    */
   endBy(signal: "SIGINT" | "SIGTERM"): void;
 }
 
-/** A value is undefined if the system does not tell it. A limit that is not set is Infinity. */
+/** Resource usage. A value is undefined if the system does not report it; no limit is Infinity. */
 export interface ProcessUsage {
   /** User and system time of all threads. */
   readonly cpuSeconds: number | undefined;
@@ -127,14 +134,14 @@ export interface ProcessUsage {
   readonly virtualBytesMax: number | undefined;
   readonly descriptors: number | undefined;
   readonly descriptorsMax: number | undefined;
-  /** These two count the traffic of the whole network namespace. */
+  /** `receivedBytes` and `sentBytes` count the traffic of the whole network namespace. */
   readonly receivedBytes: number | undefined;
   readonly sentBytes: number | undefined;
 }
 
 /** One IP address of one of this machine's network interfaces. */
 export interface NetworkAddress {
-  /** Of the interface. */
+  /** The name of the interface, such as "eth0". */
   readonly name: string;
   readonly address: string;
   readonly family: 4 | 6;
@@ -153,14 +160,14 @@ export interface ServiceQuery {
   isMissing(exitCode: number, output: string): boolean;
   stateOf(output: string): string | undefined;
   readonly running: readonly string[];
-  /** The states of a service that starts or stops at the moment. */
+  /** The states that mean that the service is starting or stopping. */
   readonly pending: readonly string[];
 }
 
 /** "alive" changes no state: it is the keep-alive ping that a watchdog waits for. */
 export type SystemdNotifyState = "ready" | "alive" | "reloading" | "stopping";
 
-/** Values under the names that Consul gives them. Sizes are in bytes. */
+/** Information about the host, with Consul's field names. Sizes are in bytes. */
 export interface HostReport {
   readonly memory: Readonly<Record<string, number>>;
   readonly cpus: readonly Readonly<Record<string, string | number | readonly string[]>>[];

@@ -5,9 +5,9 @@ import type { Address } from "./net.ts";
 import type { PeerCertificate, TlsOptions } from "./streams.ts";
 
 /**
- * Web-standard handlers, because Hono uses them and edge runtimes call them. `Request` and
- * `Response` are opaque to core; only plugins look inside. The request's own signal is aborted when
- * the client disconnects.
+ * Handlers use the web-standard `Request` and `Response`, because Hono and edge runtimes do. Both
+ * types are opaque to the core; only plugins inspect them. The request's signal is aborted when the
+ * client disconnects.
  */
 interface WebRequest {
   readonly method: string;
@@ -17,18 +17,18 @@ interface WebResponse {
   readonly status: number;
 }
 
-/** Speaks HTTP/1.x, and with TLS also HTTP/2. A request looks the same in both. */
+/** Serves HTTP/1.x and, over TLS, HTTP/2. Handlers see the same request type for both. */
 export interface HttpServer {
-  /** Rejects with `address-in-use`. */
+  /** Starts a listener. Rejects with `address-in-use` if the address is taken. */
   serve(options: HttpServeOptions): Promise<HttpListener>;
 }
 
-/** Of the file of a Unix socket. "" keeps what the system gives it. */
+/** The owner and mode of a Unix socket file. An empty string keeps the system's default. */
 export interface UnixSocketPermissions {
-  /** A name or a number. */
+  /** A user name or a numeric ID. */
   readonly user: string;
   readonly group: string;
-  /** Octal. */
+  /** The file mode in octal, such as "0700". */
   readonly mode: string;
 }
 
@@ -39,9 +39,12 @@ export interface HttpServeOptions {
   readonly socketAccess?: UnixSocketPermissions;
   /** Called for each handshake, so certificates can change while the listener runs. */
   readonly tls?: () => TlsOptions;
-  /** Called before the body is read for `fetch`. If it gives an answer, `fetch` is not called. */
+  /** Called before the request body is read. If it returns a response, `fetch` is skipped. */
   readonly checkPeer?: (peer?: PeerCertificate) => Promise<WebResponse | undefined>;
-  /** `peer` is given with `tls`. An answer with "Connection: close" ends the connection. */
+  /**
+   * Handles a request. `peer` is set on TLS connections. A response with "Connection: close" closes
+   * the connection.
+   */
   readonly fetch: (request: WebRequest, from: Address, peer?: PeerCertificate) => WebResponse | Promise<WebResponse>;
   /**
    * Handles requests without creating a Request. It is called first; if it returns undefined,
@@ -52,11 +55,17 @@ export interface HttpServeOptions {
 }
 
 interface HttpLimits {
-  /** The maximum number of bytes of all headers together. Beyond that the answer is 431. */
+  /** The maximum number of bytes of all headers together. Larger requests get a 431. */
   readonly headerBytesMax: number;
-  /** Of a body for `fetch`, which gets it whole. Beyond that the answer is 413. Default: 16 MiB. */
+  /**
+   * The maximum size of a body for `fetch`, which receives it fully buffered. Larger requests get a
+   * 413. Default: 16 MiB.
+   */
   readonly bodyBytesMax?: number;
-  /** The largest request that the settings allow. A client may have one on each connection. */
+  /**
+   * The size of the largest request that the configuration allows. A client may send one such
+   * request on each connection.
+   */
   readonly requestBytesMax?: number;
   /**
    * The maximum number of open connections from one IP address. Further ones get a 429.
@@ -80,16 +89,16 @@ export interface DirectRequest {
    */
   body(bytesMax: number): Promise<Bytes>;
   /**
-   * Replaces `body` for an upload of any size. The client must wait while no piece is taken.
-   * Throws as `body` rejects. Left out where the body is in memory already.
+   * Streams the body, for uploads of any size; use it instead of `body`. Applies backpressure to
+   * the client, and throws the same errors as `body`. Undefined if the body is already in memory.
    */
   bodyPieces?(bytesMax: number): AsyncIterable<Bytes>;
   /**
-   * Charges the client for `length` bytes of memory until the request ends. False without room.
-   * Left out where clients have no budget.
+   * Reserves `length` bytes of the client's memory budget until the request ends. Returns false if
+   * the budget is exhausted. Undefined if the server has no such budget.
    */
   reserve?(length: number): boolean;
-  /** @unstable The account of the connection. Left out where clients have no budget. */
+  /** @unstable The connection's account in the memory budget. Undefined without such a budget. */
   readonly account?: { readonly isVerified: boolean; verify(): void };
   /** Aborted when the client disconnects. Created on first use. */
   readonly cancel: Cancel;
@@ -97,13 +106,14 @@ export interface DirectRequest {
 
 export interface DirectResponse {
   readonly status: number;
-  /** Name, value, name, value… Content-Length is added. */
+  /** Alternating header names and values. The server adds Content-Length. */
   readonly headers: readonly string[];
-  /** For HEAD, only its length is sent. */
+  /** The response body. For a HEAD request, only its length is sent. */
   readonly body: Bytes;
   /**
-   * Replaces the body. It is read as fast as the client reads, and cancelled if that is gone.
-   * If it fails, the response is broken off in a way that the client can tell from its end.
+   * A stream to send instead of `body`. It is read at the client's pace, and cancelled if the
+   * client disconnects. If it fails, the response is aborted so that the client can tell that it is
+   * incomplete.
    */
   readonly stream?: BodyStream;
 }
@@ -135,7 +145,7 @@ export interface HttpListener {
   close(deadline: Millis): Promise<void>;
 }
 
-/** Sends HTTP and HTTPS requests. Every status is a response, and no error. */
+/** Sends HTTP and HTTPS requests. An error status such as 500 resolves like any other response. */
 export interface HttpClient {
   /**
    * Rejects with `connection-refused`, `timeout`, `cancelled`, `connection-closed` or `exhausted`.
@@ -153,7 +163,7 @@ export interface HttpClientRequest {
   readonly url: string;
   /** The Unix socket to connect to, instead of the URL's host. */
   readonly socketPath?: string;
-  /** Ignore HTTP_PROXY and its like, as for the metadata service of a cloud. */
+  /** Ignore HTTP_PROXY and related variables, for example to reach a cloud metadata service. */
   readonly withoutProxy?: boolean;
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
   readonly body?: Bytes;
@@ -162,28 +172,29 @@ export interface HttpClientRequest {
   readonly tls?: Partial<TlsOptions> & { readonly skipVerify?: boolean };
   /**
    * The maximum number of redirects to follow; more are an error. With the default 0, the redirect
-   * itself is the answer.
+   * response itself is returned.
    */
   readonly redirectsMax?: number;
   /** Do not reuse the connection afterwards. */
   readonly closeAfter?: boolean;
   readonly cancel?: Cancel;
   /**
-   * Receives the body of a successful answer piece by piece while it arrives. The `body` of the
-   * response is then empty. Must not throw. If it returns a promise, reading waits for it, and the
-   * request fails if it rejects.
+   * Receives the body of a successful response in chunks as it arrives. The `body` of the response
+   * is then empty. Must not throw. If it returns a promise, reading waits for it, and the request
+   * fails if it rejects.
    */
   readonly receive?: (piece: Bytes) => unknown;
-  /** Called when the body of a successful answer begins, before `receive`. Must not throw. */
+  /** Called when the body of a successful response begins, before `receive`. Must not throw. */
   readonly receiveHead?: (head: Pick<HttpClientResponse, "status" | "statusText" | "headers">) => void;
   /**
-   * The maximum number of bytes of the body. A longer one is cut, `truncated` is set, and the rest
-   * is not read. Default: no limit, but 64 KiB for a refusal of a request with `receive`.
+   * The maximum size of the response body in bytes. A longer body is truncated, `truncated` is set,
+   * and the rest is not read. Default: no limit, but 64 KiB for an error response to a request with
+   * `receive`.
    */
   readonly responseBytesMax?: number;
   /**
-   * The status and the headers are enough. If the body then breaks off, or is not complete at the
-   * timeout, the answer has what has arrived, and `truncated` is set.
+   * Accepts an incomplete body. If the body is interrupted or the timeout expires after the headers
+   * have arrived, the response contains the bytes received so far, and `truncated` is set.
    */
   readonly bodyMayBreakOff?: boolean;
 }

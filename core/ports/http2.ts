@@ -4,33 +4,36 @@ import type { Millis } from "../types/ids.ts";
 import type { ByteStream } from "./streams.ts";
 
 /**
- * Speaks HTTP/2 (RFC 9113) on a connection that is already open. The first byte of the server port
- * or a TLS handshake has chosen the protocol before. A session owns its connection; aborting the
- * connection ends the session and all its streams.
+ * Runs HTTP/2 (RFC 9113) on an open connection, after the connection's first byte (on the server
+ * port) or the TLS handshake has selected the protocol. A session owns its connection; aborting the
+ * connection closes the session and all its streams.
  */
 export interface Http2 {
   serve(connection: ByteStream, options: Http2ServeOptions): Http2Session;
   connect(connection: ByteStream): Http2Client;
 }
 
-/** Name, value, name, value… Names are in lower case, and those such as ":path" come first. */
+/** Alternating names and values. Names are lowercase; pseudo-headers like ":path" come first. */
 export type Http2Headers = readonly string[];
 
 export interface Http2ServeOptions {
-  /** Most requests at a time. A client that obeys the protocol waits for one to end. */
+  /** The maximum number of concurrent streams. A conforming client queues further requests. */
   readonly streamsMax: number;
-  /** Of the headers of one request, uncompressed. More end the stream or the connection. */
+  /**
+   * The maximum uncompressed size of a request's headers. Exceeding it closes the stream or the
+   * connection.
+   */
   readonly headerBytesMax: number;
-  /** Most time for the client's preface, and for the headers of a request once they have begun. */
+  /** The timeout for the client's preface, and for a request's headers once they have begun. */
   readonly headTimeout: Millis;
-  /** Answers a request. When it settles, the stream is reset unless the answer has ended. */
+  /** Handles a request. If the response is unfinished when it settles, the stream is reset. */
   readonly handleRequest: (stream: Http2ServerStream) => Promise<void>;
 }
 
 export interface Http2Session {
-  /** Resolves when the connection has ended: with the reason, if the peer broke a rule. */
+  /** Resolves when the connection has closed, with an error if the peer violated the protocol. */
   readonly closed: Promise<Error | undefined>;
-  /** Accepts no further streams, and ends the connection after the last one. */
+  /** Accepts no further streams, and closes the connection when the open ones have finished. */
   close(): void;
 }
 
@@ -54,14 +57,14 @@ export interface Http2Stream {
 
 /** After a reset, nothing is sent any more, and the promises reject with `connection-closed`. */
 export interface Http2ServerStream extends Http2Stream {
-  /** False if the request has ended with its headers. */
+  /** False if the request consists only of headers. */
   readonly hasBody: boolean;
-  /** Sends the status 100, which asks for the body. */
+  /** Sends "100 Continue", which tells the client to send the body. */
   sendContinue(): void;
   /** Sends the headers, and says what follows them. `end` must be called in each case. */
   respond(headers: Http2Headers, follows: "nothing" | "body" | "trailers"): void;
   /** Resolves when the client has room for more. `bytes` are not copied, and must not change. */
   write(bytes: Bytes): Promise<void>;
-  /** Resolves when the whole answer has been sent. */
+  /** Resolves when the whole response has been sent. */
   end(trailers?: Http2Headers): Promise<void>;
 }

@@ -4,20 +4,21 @@ export interface MemorySizes {
   readonly total: number;
 }
 
-/** The calling thread's memory and limits. Agents with the same one share a cache budget. */
+/** The calling thread's memory and limits. Agents that share this object share a cache budget. */
 export interface Memory {
   /**
-   * `heap` is the size at which the engine ends the process, and `total` the memory of the
-   * container or the machine. Infinity if no limit is known. Throws `config-invalid`.
+   * Returns the memory limits. `heap` is the size at which the JavaScript engine aborts the
+   * process, and `total` is the memory of the container or machine. An unknown limit is Infinity.
+   * Throws `config-invalid`.
    */
   limits(): MemorySizes;
-  /** Includes garbage. Takes well under a millisecond. */
+  /** Returns the memory in use, including uncollected garbage. Takes well under a millisecond. */
   used(): MemorySizes;
-  /** Frees all garbage. Stops the thread for a time that grows with the heap. */
+  /** Runs a full garbage collection. Blocks the thread for a time that grows with the heap. */
   collect(): void;
   /**
-   * Frees only recent garbage, in a few milliseconds. Absent if the engine does that by itself even
-   * when the memory is nearly full.
+   * Collects only the young generation, which takes a few milliseconds. Undefined if the engine
+   * does so by itself even when memory is nearly full.
    */
   collectYoung?(): void;
 }

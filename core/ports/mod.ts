@@ -58,8 +58,8 @@ export interface Runtime {
   /** Opens the stores in a data directory or, if undefined, in memory. */
   readonly openStorage?: (dataDirectory: string | undefined) => Promise<Storage>;
   /**
-   * Resolves with a text that changes when the machine boots, and only then, or with undefined if
-   * the system does not tell. Left out where an agent has no machine of its own.
+   * Resolves with an ID that changes on every reboot of the machine, and only then, or with
+   * undefined if the system provides none. Undefined on runtimes without a machine of their own.
    */
   readonly bootId?: () => Promise<string | undefined>;
   readonly processes?: ProcessRunner;

@@ -1,6 +1,6 @@
 /**
- * An IP address and a port. `host` is an IPv4 or IPv6 literal without brackets. Where a port
- * resolves names, its comment says so.
+ * An IP address and a port. `host` is an IPv4 or IPv6 literal without brackets. Methods that also
+ * accept a host name say so in their documentation.
  */
 export interface Address {
   readonly host: string;

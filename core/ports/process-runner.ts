@@ -5,48 +5,52 @@ import type { Millis } from "../types/ids.ts";
 /** Runs child processes. */
 export interface ProcessRunner {
   /**
-   * Runs a command to its end, in its own process group. The whole group is killed at the timeout,
-   * and when cancelled. Never rejects.
+   * Runs a command to completion, in its own process group. The whole group is killed at the
+   * timeout, and when cancelled. Never rejects.
    */
   run(command: ProcessCommand, cancel?: Cancel): Promise<ProcessResult>;
   /**
    * Starts a command without a time limit, in its own process group. A command that inherits the
-   * output shares this process's group and terminal instead. Programs that it leaves behind run on.
-   * Never throws: if the start fails, `ended` reports it.
+   * output shares this process's group and terminal instead. Its background processes keep running
+   * after it exits. Never throws: if the start fails, `ended` reports it.
    */
   start(command: StreamingCommand): RunningCommand;
   /**
    * Like `start`, in a process group of its own that does not outlive this process. The caller must
-   * call `allow` at once. Left out where no watchdog can enforce that, as on Windows.
+   * call `allow` at once. Undefined on systems where no watchdog process can enforce this, such as
+   * Windows.
    */
   startGroup?(command: ProcessGroupCommand): RunningProcessGroup;
 }
 
 /**
- * A program with its arguments, or a line for a shell. The system's shell is /bin/sh, or cmd on
- * Windows. The user's is $SHELL, and without that the system's.
+ * A program with its arguments, or a command line for a shell. The "system" shell is /bin/sh, or
+ * cmd on Windows. The "user" shell is $SHELL, and falls back to the system shell.
  */
 export type CommandLine = readonly [string, ...string[]] | { readonly line: string; readonly shell: "user" | "system" };
 
 /** A command that writes to this process's own output. It has no controlling terminal. */
 export interface ProcessGroupCommand extends Omit<StreamingCommand, "output"> {
   readonly stdin: "inherit" | "none";
-  /** If this process dies, the group gets SIGTERM, and at most this much later SIGKILL. */
+  /** The time between SIGTERM and SIGKILL, at most, that the group gets if this process dies. */
   readonly grace: Millis;
 }
 
-/** A command with the processes that it starts. */
+/** A running command together with its descendant processes. */
 export interface RunningProcessGroup extends RunningCommand {
   /**
-   * Lets the group run for `time` from now. It is killed when all such times are over, even if this
-   * process is stopped or dead by then.
+   * Allows the group to run for `time` from now. The group is killed once every such allowance has
+   * expired, even if this process is suspended or dead by then.
    */
   allow(time: Millis): void;
-  /** After `ended`, lets the rest of the group run on without a limit, and beyond this process. */
+  /**
+   * Call after `ended` to let the group's remaining processes run without a time limit, and outlive
+   * this process.
+   */
   release(): void;
   /** Resolves after `ended`, when the group is empty or released. Never rejects. */
   readonly emptied: Promise<void>;
-  /** Says whether the group was killed because the process that enforces `allow` has ended. */
+  /** Whether the group was killed because the watchdog process, which enforces `allow`, exited. */
   hasLostWatchdog(): boolean;
 }
 
@@ -68,8 +72,8 @@ export interface RunningCommand {
   /** Undefined until the command has started, and if it could not be started. */
   readonly pid: number | undefined;
   /**
-   * Signals the command's own process group, or else the command alone. Harmless when it has ended.
-   * On Windows, every signal kills the command and its descendants.
+   * Signals the command's own process group, or else the command alone. Does nothing if the command
+   * has exited. On Windows, every signal kills the command and its descendants.
    */
   signal(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): void;
   /** Resolves when the command has ended and its output is complete. Never rejects. */
@@ -89,14 +93,14 @@ export interface ProcessCommand {
   /** Added to the agent's own environment. */
   readonly env: Readonly<Record<string, string>>;
   readonly timeout: Millis;
-  /** The maximum number of bytes of stdout and stderr together that are kept: the last ones. */
+  /** How many bytes of the combined stdout and stderr to keep. Only the last bytes are kept. */
   readonly outputBytesMax: number;
-  /** If given, stderr is no part of `output`. So many of its last bytes are kept in `errors`. */
+  /** If set, stderr is kept out of `output`, and its last `errorBytesMax` bytes go to `errors`. */
   readonly errorBytesMax?: number;
   readonly stdin?: Bytes;
   /**
-   * If true, programs that the command leaves behind are not waited for and not killed. What they
-   * write to its output is read and discarded. Default: false.
+   * If true, background processes that outlive the command are neither awaited nor killed. What
+   * they write to its output is read and discarded. Default: false.
    */
   readonly mayLeavePrograms?: boolean;
 }
@@ -110,7 +114,7 @@ export type ProcessResult =
       readonly outputBytesTotal: number;
       readonly errors?: Bytes;
     }
-  /** Ended by a signal that this agent did not send. */
+  /** Terminated by a signal that this agent did not send. */
   | { readonly kind: "signalled"; readonly signal: string; readonly output: Bytes; readonly outputBytesTotal: number }
   | { readonly kind: "timeout"; readonly output: Bytes; readonly outputBytesTotal: number }
   /**

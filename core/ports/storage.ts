@@ -1,7 +1,7 @@
 import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex, NodeId, Term } from "../types/ids.ts";
 
-/** The facts that Raft must store besides the log. */
+/** The state that Raft must persist in addition to the log. */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: NodeId | undefined;
@@ -15,6 +15,7 @@ export interface LogEntry {
   readonly data: Bytes;
 }
 
+/** One atomic write to a {@link RaftStore}. */
 export interface RaftWrite {
   readonly hardState?: HardState;
   /**
@@ -25,27 +26,27 @@ export interface RaftWrite {
   readonly entries: readonly LogEntry[];
 }
 
-/** The content of a {@link RaftStore} at the start. */
+/** The content of a {@link RaftStore} at startup. */
 export interface StoredLog {
   readonly hardState: HardState;
   readonly entries: readonly LogEntry[];
   /**
-   * The last entry that was dropped for a snapshot. It keeps an empty log from being taken for a
-   * new one. A store that cannot lose a snapshot may leave it out.
+   * The index of the last entry removed by compaction. It distinguishes a fully compacted log from
+   * a new one. A store that cannot lose a snapshot may omit it.
    */
   readonly compacted?: LogIndex;
-  /** An index that `noteCommitted` was given before the start, not necessarily the last one. */
+  /** An index passed to `noteCommitted` before the restart, not necessarily the latest one. */
   readonly committed?: LogIndex;
   /**
-   * Why the store cannot be written, if it could only be read. Its content then counts as durable
-   * only after a `write` has succeeded.
+   * Set if the store could be read but not written, with the reason. Its content then counts as
+   * durable only after a `write` has succeeded.
    */
   readonly writeFailure?: string;
 }
 
 /**
- * Vote and log share one interface because their order matters: a vote must not be stored before an
- * earlier entry.
+ * Persists the Raft log and the hard state. They share one interface because the order of writes
+ * matters: a vote must not be stored before an earlier entry.
  */
 export interface RaftStore {
   /**
@@ -54,13 +55,14 @@ export interface RaftStore {
    */
   load(): Promise<StoredLog>;
   /**
-   * Resolves when the batch is durable. After a crash, either all of it is there or nothing. Not
-   * called again before it has settled. A write may take several syncs, for example when it begins
-   * a new file. The store calls `onProgress` after each of them, so that a slow disk can be told
-   * from one that hangs.
+   * Writes a batch atomically, and resolves when it is durable. After a crash, the store contains
+   * either the whole batch or none of it. Calls never overlap. A write may need several syncs, for
+   * example when it starts a new file. The store calls `onProgress` after each sync, so that the
+   * caller can distinguish a slow disk from a hung one.
    *
-   * After a rejection with `storage-failed`, the store holds all of the batch or nothing of it, and
-   * may be written again. The next batch must be right in both cases. Any other error is final.
+   * After a rejection with `storage-failed`, the store contains either the whole batch or none of
+   * it, and may be written again. The next batch must be correct in both cases. Any other error is
+   * fatal.
    */
   write(batch: RaftWrite, onProgress?: () => void): Promise<void>;
   /**
@@ -69,13 +71,16 @@ export interface RaftStore {
    */
   compact(index: LogIndex, onProgress?: () => void): Promise<void>;
   /**
-   * Says that the entries up to `index` are committed and durable. The store keeps this if it can,
-   * without a sync, for a server that starts when no leader can be elected.
+   * Records that the entries up to `index` are committed and durable. The store saves this on a
+   * best-effort basis, without a sync. A server uses it if it restarts while no leader can be
+   * elected.
    */
   noteCommitted?(index: LogIndex): void;
+  /** Closes the store and releases its resources. */
   close(): Promise<void>;
 }
 
+/** Describes a stored snapshot. `index` and `term` are those of the last entry that it covers. */
 export interface SnapshotMeta {
   readonly id: string;
   readonly index: LogIndex;
@@ -83,16 +88,19 @@ export interface SnapshotMeta {
   /** The membership at `index`, encoded by core/raft/membership.ts. */
   readonly configuration: Bytes;
   readonly configurationIndex: LogIndex;
+  /** The size of the snapshot's content in bytes. */
   readonly size: number;
 }
 
+/** Persists snapshots of the replicated state. */
 export interface SnapshotStore {
+  /** Returns the metadata of the newest snapshot, or undefined if there is none. */
   latest(): Promise<SnapshotMeta | undefined>;
-  /** Rejects with `snapshot-corrupt` when the checksum fails. */
+  /** Streams a snapshot's content. Throws `snapshot-corrupt` if the checksum does not match. */
   read(meta: SnapshotMeta): AsyncIterable<Bytes>;
   /**
-   * A snapshot becomes visible only when all of it is stored and synced. A save that fails leaves
-   * no trace.
+   * Stores a snapshot. It becomes visible only when all of it is stored and synced. A save that
+   * fails leaves no trace.
    */
   save(meta: Omit<SnapshotMeta, "size" | "id">, content: AsyncIterable<Bytes>): Promise<SnapshotMeta>;
   /** Removes the snapshots before the one that `latest` returns, if it can. Never rejects. */
@@ -106,7 +114,7 @@ export interface DiskSpace {
   readonly freeBytes: number;
   /** The size of the log and of all snapshots, unfinished ones included. */
   readonly usedBytes: number;
-  /** The part of `usedBytes` that snapshots other than the newest complete one take. */
+  /** The part of `usedBytes` taken by snapshots other than the newest complete one. */
   readonly reclaimableBytes: number;
 }
 
@@ -115,6 +123,7 @@ export interface DiskSpace {
  * that Windows forbids is refused on every system. Two names must differ in more than their case.
  */
 export interface FileStore {
+  /** Returns a file's content, or undefined if the file does not exist. */
   get(name: string): Promise<Bytes | undefined>;
   /**
    * Replaces a file atomically. Once this has resolved, a crash leaves the new content; before
@@ -123,14 +132,14 @@ export interface FileStore {
   put(name: string, content: Bytes): Promise<void>;
   /**
    * Adds to the end of a file, which is created if it is missing. With `sync`, the whole file is
-   * durable when this resolves. Without it, a power failure may take any part of what was added
+   * durable when this resolves. Without it, a power failure may lose any part of what was appended
    * since the last `sync` or `put`. If the process is killed or the disk is full, only the
    * beginning of `content` may have been written.
    */
   append(name: string, content: Bytes, options?: { readonly sync?: boolean }): Promise<void>;
-  /** Harmless when the file is missing. */
+  /** Deletes a file. Does nothing if it does not exist. */
   delete(name: string): Promise<void>;
-  /** Names that start with `prefix`, sorted. */
+  /** Returns the file names that start with `prefix`, sorted. */
   list(prefix: string): Promise<readonly string[]>;
 }
 
@@ -143,8 +152,8 @@ export interface Storage {
   readonly snapshots: SnapshotStore;
   readonly files: FileStore;
   /**
-   * Absent, or resolves with undefined, if the space is not known. May reject, and never settles on
-   * a disk that hangs. Not called again before it has settled.
+   * Measures the disk space. If that is not possible, the function is undefined or resolves with
+   * undefined. It may reject, and never settles if the disk hangs. Calls never overlap.
    */
   readonly measureSpace?: (() => Promise<DiskSpace | undefined>) | undefined;
   close(): Promise<void>;

@@ -14,20 +14,24 @@ export interface Streams {
    */
   connect(to: Address, options: ConnectOptions): Promise<ByteStream>;
   /**
-   * All IP addresses of a name, the most promising first. Rejects with Go's text ("lookup x on
-   * 10.0.0.2:53: no such host"). Left out where there are no names.
+   * Resolves a host name to all its IP addresses, in order of preference. Rejects with Go's error
+   * message ("lookup x on 10.0.0.2:53: no such host"). Undefined on runtimes without name
+   * resolution.
    */
   readonly resolve?: (name: string) => Promise<readonly string[]>;
-  /** The port with this name on this machine: 80 for "http". Left out where there are no names. */
+  /** Looks up a port by its service name, such as 80 for "http". Undefined if not supported. */
   readonly portOf?: (service: string, network: "tcp" | "udp") => Promise<number | undefined>;
   /**
-   * Changes when new connections are secured in another way than before. The owner of a persistent
-   * connection then replaces it, as soon as that loses nothing.
+   * Returns a number that changes whenever the security settings for new connections change. The
+   * owner of a persistent connection should then reconnect as soon as it can do so without losing
+   * anything.
    */
   readonly edition?: () => number;
-  /** @unstable The budget of all listeners, in which each accepted connection has its account. */
+  /**
+   * @unstable The memory budget of all listeners. Each accepted connection has an account in it.
+   */
   readonly budget?: () => ConnectionBudget;
-  /** Port 0 picks a free port. Rejects with `address-in-use`. */
+  /** Starts a listener. Port 0 picks a free port. Rejects with `address-in-use`. */
   listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }
 
@@ -62,11 +66,14 @@ export interface ByteStream {
    * slows the sender down (backpressure). Rejects after an abort.
    */
   read(): Promise<Bytes | undefined>;
-  /** Puts bytes back for the next `read`. A wrapper that did so would hide the socket from TLS. */
+  /**
+   * Puts bytes back for the next `read`. This is not done in a wrapper, because a wrapper would
+   * hide the underlying socket from TLS.
+   */
   unread?(chunk: Bytes): void;
   /** Takes ownership of `chunk`. If this returns false, wait for `drained` before writing more. */
   write(chunk: Bytes): boolean;
-  /** Resolves when there is room again. Rejects when the stream is gone. */
+  /** Resolves when the write buffer has room again. Rejects if the stream is closed. */
   drained(): Promise<void>;
   /** Closes the writing side. Reading can continue. */
   closeWrite(): Promise<void>;
@@ -79,42 +86,46 @@ export interface TlsOptions {
   readonly certificatePem?: string;
   readonly keyPem?: string;
   readonly serverName?: string;
-  /** The protocols that this side offers to speak (ALPN), most wanted first. May be empty. */
+  /** The ALPN protocols that this side offers, in order of preference. May be empty. */
   readonly protocols?: readonly string[];
   /** Refuses a peer without a certificate signed by `caPem`. */
   readonly verifyPeer: boolean;
-  /** With `verifyPeer`: returns a reason to refuse a peer whose signatures are good. */
+  /** An extra check for `verifyPeer`. Returns a reason to reject a peer whose chain is valid. */
   readonly rejectReason?: (peer: PeerCertificate) => string | undefined;
-  /** A server asks for a certificate even without `verifyPeer`, and takes any or none. */
+  /** Makes a server request a client certificate without `verifyPeer`. It accepts any, or none. */
   readonly requestsPeerCertificate?: boolean;
   /**
-   * A client's `closeWrite` sends no closing alert. A server of Consul may leave the alert unread
-   * after a request for a snapshot, so its system resets the connection and the answer is cut.
-   * TLS cannot take over the socket of such a connection, which makes each write dearer.
+   * Makes a client's `closeWrite` omit the TLS close_notify alert. A Consul server may leave that
+   * alert unread after a snapshot request; its operating system then resets the connection, which
+   * truncates the response. With this option, TLS cannot use the socket directly, so writes are
+   * slower.
    */
   readonly endsWithoutAlert?: boolean;
-  /** Default: 1.2. */
+  /** The minimum TLS version. Default: 1.2. */
   readonly versionMin?: TlsVersion;
-  /** The only suites for TLS 1.2, by IANA's names. Missing or empty: the runtime's choice. */
+  /** The allowed TLS 1.2 cipher suites, by IANA name. If missing or empty, the runtime chooses. */
   readonly cipherSuites?: readonly string[];
-  /** For the handshake. Default, and for 0: 5 s. */
+  /** The handshake timeout. If it is missing or 0, the timeout is 5 s. */
   readonly timeout?: Millis;
 }
 
 export type TlsVersion = "TLSv1.2" | "TLSv1.3";
 
-/** Narrows what the handshake has verified. If that is nothing, answers are false or empty. */
+/**
+ * Further checks on the certificate that the handshake has verified. If no certificate was
+ * verified, the methods return false or an empty list.
+ */
 export interface PeerCertificate {
   /** Whether one of its alternative names covers this DNS name or IP address. */
   isFor(name: string): boolean;
-  /** Whether its signatures lead to one of these CAs (PEM). Dates are not looked at. */
+  /** Whether the certificate chains to one of these CAs (PEM). Validity dates are ignored. */
   isFrom(authorities: readonly string[]): boolean;
   /** The URIs among its alternative names. */
   uris(): readonly string[];
 }
 
 export interface SecureStream extends ByteStream {
-  /** Every stream that `wrap` returns has it. */
+  /** The peer's certificate. Always set on streams returned by `Tls.wrap`. */
   readonly peer?: PeerCertificate;
 }
 
@@ -140,8 +151,8 @@ export interface Tls {
 export type TlsSide = "client" | "server";
 
 /**
- * Streams whose connections come from the agent's bind address, as Consul's do. Firewalls between
- * machines with several addresses often let only that one through.
+ * Makes outgoing connections originate from the agent's bind address, as Consul does. On machines
+ * with several addresses, firewalls often allow only that one.
  */
 export function withSourceAddress(streams: Streams, bindAddress: string): Streams {
   if (bindAddress === "0.0.0.0" || bindAddress === "::") return streams;

@@ -6,17 +6,18 @@ export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";
 export interface Logger {
   /** `fields` are added to the message as `key=value`, quoted where needed, in the given order. */
   log(level: LogLevel, message: string, fields?: Readonly<Record<string, unknown>>): void;
+  /** Whether messages at this level are logged. Use it to skip building expensive fields. */
   enabled(level: LogLevel): boolean;
   /** A logger whose name is this one's, a dot, and `name`: "agent" becomes "agent.server". */
   child(name: string): Logger;
 }
 
-/** Lets others read the log while it is being written (`consul monitor`). */
+/** Streams log lines to subscribers, for `consul monitor`. */
 export interface LogMonitor {
   /**
    * Calls `take` with each line at `level` or above, without its line break. The level of the
-   * agent's own log does not matter. Ends when the returned function is called. `take` must not
-   * throw, and must not log.
+   * agent's own log does not matter. Returns a function that unsubscribes. `take` must not throw,
+   * and must not log.
    */
   follow(options: { readonly level: LogLevel; readonly json: boolean }, take: (line: string) => void): () => void;
 }
@@ -25,19 +26,17 @@ export interface LogMonitor {
 export type MetricLabels = Readonly<Record<string, string>>;
 
 /**
- * Numbers about the agent, under Consul's names without their prefix ("raft.apply"). Get each
- * series once and keep it, so that a number costs only an addition. Times are in milliseconds. Text
- * that users choose belongs in a label; in a name it would make the number of names unbounded. A
- * series that has not been used for a while may be forgotten, and comes back with its next number.
+ * Records the agent's metrics, under Consul's names without the prefix ("raft.apply"). Look up each
+ * series once and keep it, so that recording a value costs only an addition. Times are in
+ * milliseconds. Put user-supplied text in labels, never in names, to keep the number of names
+ * bounded. An idle series may be dropped, and reappears with its next value.
  */
 export interface Metrics {
   counter(name: string, labels?: MetricLabels): Counter;
-  /** `remove` ends the series at once, until it is set again. */
+  /** Returns a gauge. Its `remove` deletes the series immediately, until it is set again. */
   gauge(name: string, labels?: MetricLabels): { set(value: number): void; remove?(): void };
   sample(name: string, labels?: MetricLabels): Sample;
-  /**
-   * Sets how series are named and which are kept, from now on. Left out where nothing can be set.
-   */
+  /** Changes how series are named and filtered. Undefined if the implementation has no settings. */
   configure?(settings: MetricsSettings): void;
 }
 
@@ -73,7 +72,7 @@ export interface MetricGauge {
   readonly value: number;
 }
 
-/** Sums up the numbers that a counter or a sample was given. `count` is how many there were. */
+/** Aggregates the values recorded by a counter or sample. `count` is the number of values. */
 export interface MetricAggregate {
   readonly name: string;
   readonly labels: MetricLabels;
@@ -91,17 +90,15 @@ export interface Counter {
 }
 
 export interface Sample {
-  /**
-   * `now` is the monotonic time, if the caller has just read it. The clock is then not read again.
-   */
+  /** Records a value. Pass the monotonic time as `now` if you have it, to save a clock read. */
   observe(value: number, now?: Millis): void;
 }
 
 /** The block `telemetry` of Consul 1.8's configuration. */
 export interface MetricsSettings {
-  /** Put before every name, with a dot between them. */
+  /** The prefix of every metric name, joined to it with a dot. */
   readonly prefix: string;
-  /** Put between the prefix and the name of a gauge; undefined for nothing. */
+  /** Inserted between the prefix and the name of each gauge. If undefined, nothing is inserted. */
   readonly hostname: string | undefined;
   /**
    * Whether to keep names that match no prefix in these lists. For other names, the longest
@@ -111,11 +108,11 @@ export interface MetricsSettings {
   readonly allowed: readonly string[];
   readonly blocked: readonly string[];
   /**
-   * How long Prometheus still gets a series that is no longer updated. With 0, Prometheus gets
-   * nothing.
+   * How long a series that is no longer updated is still exported to Prometheus. 0 disables the
+   * Prometheus export.
    */
   readonly prometheusRetention: Millis;
-  /** Called with each number that is kept, and with its full name. Must not throw. */
+  /** Called with each value that passes the filters, and with its full name. Must not throw. */
   readonly tap?: MetricListener;
 }
 

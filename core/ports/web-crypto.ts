@@ -2,7 +2,7 @@ import type { Bytes } from "../types/bytes.ts";
 
 /**
  * The part of the Web Cryptography API that join codes use. The global `crypto` of Node, Bun, Deno
- * and workerd is one as it stands, and the W3C's text is its contract.
+ * and workerd implements it without an adapter, and the W3C specification defines its behavior.
  */
 export interface WebCrypto {
   getRandomValues(into: Bytes): Bytes;
