@@ -65,23 +65,26 @@ import { type Override, override, tokens } from "./tokens.ts";
 import { type AgentPlugin, parseAgentPlugin } from "./user-plugins.ts";
 
 /**
- * How long `createAgent` waits for other agents. After that it resolves, as `consul agent` does,
- * and the agent goes on looking for them.
+ * How long `createAgent` waits for other agents. After that it resolves anyway, and the agent keeps
+ * trying to join in the background, as `consul agent` does.
  */
 const othersMax: Millis = 10_000;
 /** The delay between two tries to reach the catalog. */
 const othersPause: Millis = 50;
 
+/** The options of `createAgent`. An unknown option is rejected with `config-invalid`. */
 export interface CreateAgentOptions {
   /** Same keys as in a configuration file: `{ node_name: "a", datacenter: "dc2" }`. */
   readonly config?: ConfigInput;
   /**
-   * "random" (default): HTTP, DNS and the other services use free ports of 127.0.0.1. "none": there
-   * are no sockets at all, but `fetch` still answers. "configured": the ports are those of
-   * `config`, or else Consul's.
+   * Which ports the agent listens on. Default: "random".
+   *
+   * - "random": HTTP, DNS and the other services use free ports of 127.0.0.1.
+   * - "none": the agent opens no sockets. `fetch` and `consul` still work.
+   * - "configured": the agent uses the ports in `config`, or else Consul's default ports.
    */
   readonly listen?: "random" | "none" | "configured";
-  /** The folder in which the data are kept. Without it, everything stays in memory. */
+  /** The directory in which the agent stores its data. Default: all data stays in memory. */
   readonly dataDir?: string;
   /** A code from `consul invite`. The agent joins that cluster, as a client by default. */
   readonly joinCode?: string;
@@ -92,7 +95,9 @@ export interface CreateAgentOptions {
   readonly plugins?: readonly (AgentPlugin | DiscoveryProvider)[];
   /** Receives log lines in Consul's format. Without it, the agent is silent. */
   readonly log?: (line: string) => void;
-  /** Replaces ports and plugins: `[override(tokens.logger, () => myLogger)]`. */
+  /**
+   * Replaces runtime interfaces (ports) and plugins: `[override(tokens.logger, () => myLogger)]`.
+   */
   readonly overrides?: readonly Override[];
 }
 
@@ -108,7 +113,9 @@ export const agentRules: Rules<CreateAgentOptions> = {
 
 /** A running agent. */
 export interface AgentHandle {
+  /** The agent's current configuration, with all defaults applied. */
   readonly config: AgentConfig;
+  /** The UUID of the agent's node. */
   readonly nodeId: string;
   /** URL of the HTTP API, such as "http://127.0.0.1:49152". Undefined without sockets. */
   readonly url: string | undefined;
@@ -120,55 +127,139 @@ export interface AgentHandle {
    */
   readonly joinAddress: string | undefined;
   /**
-   * The client of `proconsul/client`, connected in process, with the agent's default token. Its
-   * watches, locks and registrations end when the agent stops.
+   * A `proconsul/client` client that calls this agent in process, with the agent's default token.
+   * Its watches, locks and registrations are closed when the agent stops.
    *
    * @example
+   * import { createAgent } from "proconsul";
+   *
+   * const agent = await createAgent();
    * await agent.consul.kv.put("greeting", "hello");
    */
   readonly consul: Client;
   /** Returns a client like {@link consul} that acts with another ACL token. */
   createClient(options: { readonly token: string }): Client;
-  /** The state and the last error of each plugin, as `consul plugin list` shows them. */
+  /** Returns the state and last error of each plugin, as `consul plugin list` shows them. */
   plugins(): readonly PluginStatus[];
   /** @unstable The queries and log commands of the catalog. Prefer {@link consul}. */
   readonly store: StoreApi;
+  /** The cluster's members, leader and Raft peers, and the operations that change them. */
   readonly cluster: ClusterApi;
   /**
-   * This agent's own services and checks. Definitions have the keys of a configuration file, also
-   * in camelCase; a wrong one rejects with `bad-request`. With a `dataDir` they are kept, as if
-   * they were registered over HTTP.
+   * Manages this agent's own services and checks. Definitions use the keys of a configuration file,
+   * in snake_case or camelCase. With a `dataDir`, they survive a restart, like those registered
+   * over HTTP.
    */
   readonly local: {
+    /**
+     * Registers a service and its checks, or replaces the service with the same ID. The ID defaults
+     * to the name.
+     *
+     * @throws {AgentError} With the code `"bad-request"` if the definition is invalid.
+     * @example
+     * import { createAgent } from "proconsul";
+     *
+     * const agent = await createAgent();
+     * await agent.local.registerService({ name: "web", port: 8080, tags: ["v2"] });
+     */
     registerService(definition: ServiceDefinitionInput & { readonly name: string }): Promise<void>;
+    /** Removes a service, its checks and its sidecar. An unknown ID only logs a warning. */
     deregisterService(id: string): Promise<void>;
+    /**
+     * Registers a health check, or replaces the check with the same ID. The ID defaults to the
+     * name.
+     *
+     * @throws {AgentError} With the code `"bad-request"` if the definition is invalid, or
+     *   `"not-found"` if it refers to a service that this agent does not have.
+     */
     registerCheck(definition: CheckDefinitionInput & { readonly name: string }): Promise<void>;
+    /** Removes a health check. Does nothing if the ID is unknown. */
     deregisterCheck(id: string): Promise<void>;
+    /**
+     * Sets the status of a TTL check, and restarts its TTL.
+     *
+     * @param output The text shown with the status. Default: "".
+     * @throws {AgentError} With the code `"rejected"` if there is no TTL check with this ID, or
+     *   `"bad-request"` if the status is invalid.
+     * @example
+     * import { createAgent } from "proconsul";
+     *
+     * const agent = await createAgent();
+     * await agent.local.registerCheck({ name: "worker", ttl: "30s" });
+     * await agent.local.updateTtl("worker", "passing", "The queue is empty");
+     */
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
-  /** `for await (const change of agent.changes({ prefix: "config/" }))`: each once, in order. */
+  /**
+   * Yields each change to the cluster's state once, in order. The iteration finishes when
+   * `options.signal` is aborted or the agent stops.
+   *
+   * @throws {AgentError} With the code `"bad-request"` if `after` or `kinds` is invalid. The
+   *   iteration rejects if access is denied or no server can be reached.
+   * @example
+   * import { createAgent } from "proconsul";
+   *
+   * const agent = await createAgent();
+   * for await (const change of agent.changes({ prefix: "config/", after: "now" })) {
+   *   console.log(change);
+   * }
+   */
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
-  /** The versions of a key that are kept, newest first. Their number is their `modifyIndex`. */
+  /**
+   * Returns the retained versions of a key, newest first. A version is identified by its
+   * `modifyIndex`.
+   *
+   * @throws {AgentError} With the code `"bad-request"` if `key` is empty.
+   */
   history(key: string, where?: Where): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
-  /** The agent of any node: its checks, maintenance, and removing its services. */
+  /**
+   * Returns a handle to the agent on any node, to run its checks, set maintenance mode or
+   * deregister its services.
+   *
+   * @throws {AgentError} With the code `"not-supported"` if the plugin "repair" is left out.
+   * @example
+   * import { createAgent } from "proconsul";
+   *
+   * const agent = await createAgent({ config: { node_name: "web-3" } });
+   * await agent.on("web-3").setMaintenance(true, { reason: "Kernel upgrade" });
+   */
   on(node: string, where?: Where): NodeHandle;
-  /** Says since when each check in the catalog has had its status. */
+  /**
+   * Returns the time at which each check in the catalog entered its current status. `node` and
+   * `service` narrow the result. Default: all checks.
+   */
   since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckStatusSince[]>;
   /** @unstable The whole agent, as built-in features see it. */
   readonly api: AgentApi;
   /** @unstable Returns what built-in features have registered at an extension point. */
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
   /**
-   * Sends a request to the HTTP API within this process, with or without sockets. `input` is a path
-   * or a Request.
+   * Sends a request to the HTTP API in process, with or without sockets. Like the global `fetch`,
+   * it also resolves for an error status.
+   *
+   * @param input A path such as "/v1/status/leader", a URL or a `Request`.
+   * @example
+   * import { createAgent } from "proconsul";
+   *
+   * const agent = await createAgent({ listen: "none" });
+   * const response = await agent.fetch("/v1/catalog/services");
+   * console.log(await response.json());
    */
   fetch(input: string | URL | Request, init?: RequestInit): Promise<Response>;
   /**
-   * Resolves when the agent can read and write, or after 10 s. Of use where `createAgent` does not
-   * wait: for servers with `bootstrap_expect`.
+   * Waits until the agent can read and write, and then until its plugins have started. The first
+   * wait gives up after 10 s without an error. Only servers with `bootstrap_expect` need this,
+   * because `createAgent` does not wait for them.
    */
   ready(): Promise<void>;
+  /**
+   * Stops the agent, and closes its sockets and storage.
+   *
+   * @throws {AgentError} If a fatal error has already stopped the agent, for example with the code
+   *   `"storage-failed"`.
+   */
   stop(): Promise<void>;
+  /** Calls {@link stop}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -177,14 +268,14 @@ export interface Preset {
     logSink: (line: string) => void;
     logLevel: "error" | "info";
   }) => Runtime & { readonly host: Host; readonly logger: RootLogger };
-  /** Come before those of the options. */
+  /** Applied before the overrides in the options. */
   readonly overrides?: readonly Override[];
   /** Defaults for `config`. */
   readonly settings?: object;
   readonly plugins: readonly AnyPlugin[];
   /** Absent on a runtime without sockets. */
   readonly network?: NetworkComponents;
-  /** Run only in an agent that has sockets. */
+  /** Plugins that run only if the agent has sockets. */
   readonly socketPlugins?: readonly AnyPlugin[];
   /** Imports the plugin modules that the configuration names. Absent on a runtime without files. */
   loadModules?(
@@ -312,7 +403,7 @@ function localOf({ local }: AgentApi): AgentHandle["local"] {
   };
 }
 
-/** Ours, then those of the options. */
+/** Returns the built-in plugins, followed by those in the options. */
 function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AgentPlugin[] {
   return [
     ...preset.plugins,
@@ -369,7 +460,7 @@ async function historyOf(store: StoreApi, key: string, given?: Where): ReturnTyp
 type Others = "none" | "joined" | "expected";
 type Listen = NonNullable<CreateAgentOptions["listen"]>;
 
-/** A server that depends on no others begins a cluster of its own. */
+/** Loads the configuration. A server that depends on no other agent bootstraps its own cluster. */
 async function configure(
   { settings = {} }: Preset,
   options: CreateAgentOptions,
@@ -435,7 +526,8 @@ function defaults(options: CreateAgentOptions, listen: Listen): Record<string, u
 }
 
 /**
- * Warns when two embedded servers meet that have each begun a cluster, which never become one.
+ * Warns when two embedded servers meet after each has bootstrapped its own cluster. Such clusters
+ * never merge.
  *
  * The warning goes to standard error if there is no log, because the mistake has no other sign.
  */

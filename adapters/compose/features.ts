@@ -14,7 +14,7 @@ import { repairPlugin } from "../../plugins/repair/plugin.ts";
 export { uiPlugin } from "../../plugins/ui/plugin.ts";
 export { aclPlugin, connectPlugin, followPlugin, joinCodesPlugin, preparedQueriesPlugin, repairPlugin };
 
-/** All of them, in the order in which their leader routines run. */
+/** All optional features except the UI, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin
 export const featurePlugins: readonly AnyPlugin[] = [
   aclPlugin,

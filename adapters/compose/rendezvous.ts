@@ -5,8 +5,15 @@ import { createNodeApiRuntime } from "../node-api/runtime.ts";
 export * from "../../plugins/auto-join/rendezvous/extension.ts";
 
 /**
- * Keeps the data in a directory, which it holds until `close`. Rejects with `storage-failed` if
- * another process has it. Only Node, Bun and Deno have this function.
+ * Opens a rendezvous storage in a directory, which stays locked until `close`. Available only on
+ * Node, Bun and Deno.
+ *
+ * @throws {AgentError} With the code `"storage-failed"` if another process is using the directory.
+ * @example
+ * import { createRendezvous, openDiskStorage } from "proconsul/rendezvous";
+ *
+ * const storage = await openDiskStorage("rendezvous-data");
+ * const rendezvous = await createRendezvous({ storage });
  */
 export async function openDiskStorage(directory: string): Promise<RendezvousStorage & { close(): Promise<void> }> {
   const runtime = createNodeApiRuntime({ name: "rendezvous" }, { logSink: (line) => console.warn(line) });

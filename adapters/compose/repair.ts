@@ -1,4 +1,4 @@
-/** Repairs as an embedding application asks for them: `agent.on("web-3").runCheck("disk")`. */
+/** Lets an embedding application operate on other agents: `agent.on("web-3").runCheck("disk")`. */
 import type { CheckRunReport } from "../../core/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
@@ -6,19 +6,41 @@ import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
 import { AgentError } from "../../core/types/errors.ts";
 import { boolean, defined, nonEmpty, type Rules, string } from "../../core/values/rules.ts";
 
-/** By default the agent's own datacenter, and its default token. */
+/** The datacenter and ACL token of a request. Default: the agent's datacenter and default token. */
 export type Where = Pick<WriteOptions, "datacenter" | "token">;
 export const whereRules: Rules<Where> = { datacenter: string, token: string };
 
-/** An agent anywhere in the cluster. Each method rejects as {@link RepairApi.carryOut} does. */
+/**
+ * A handle to an agent anywhere in the cluster. Its methods reject with an `AgentError` that has
+ * one of these codes:
+ *
+ * - `"not-found"`: the node, service or check does not exist.
+ * - `"permission-denied"`: that agent refuses the request.
+ * - `"not-supported"`: that agent runs HashiCorp's Consul.
+ * - `"rejected"`: that agent is not alive.
+ * - `"timeout"`: that agent does not respond.
+ */
 export interface NodeHandle {
-  /** Says since when a check has had its status, how often it has failed, and when it runs next. */
+  /** Returns a check's status, when it last changed, its consecutive failures and its next run. */
   checkRuns(checkId: string): Promise<CheckRunReport>;
-  /** Runs a check now, and resolves with its result. */
+  /**
+   * Runs a check now, and resolves with its result.
+   *
+   * @throws {AgentError} With the code `"bad-request"` if there is nothing to run, as in a TTL
+   *   check.
+   */
   runCheck(checkId: string): Promise<CheckRunReport>;
-  /** Begins or ends the maintenance of one service or, without `serviceId`, of the whole node. */
+  /**
+   * Enables or disables maintenance mode for a service or, without `serviceId`, for the whole node.
+   * An explicit `serviceId: undefined` is rejected. `reason` defaults to "".
+   */
   setMaintenance(enable: boolean, options?: { readonly serviceId?: string; readonly reason?: string }): Promise<void>;
-  /** Resolves with the place from which the service was removed. */
+  /**
+   * Deregisters a service.
+   *
+   * @returns "agent" if the node's agent removed it, or "catalog" if no live agent had it and it
+   *   was removed from the catalog directly.
+   */
   deregisterService(serviceId: string): Promise<RepairResult["at"]>;
 }
 

@@ -3,7 +3,7 @@
 import type { Capability, Runtime } from "../../core/ports/mod.ts";
 import type { AgentPlugin } from "./user-plugins.ts";
 
-/** A string that carries the type of its value. */
+/** A dependency injection token: a string key that also carries the type of its value. */
 export type Token<Value> = string & { readonly type?: Value };
 
 export const portInjectionPrefix = "port:";
@@ -11,14 +11,17 @@ export const pluginInjectionPrefix = "plugin:";
 
 const port = <Name extends Capability>(name: Name): Token<Runtime[Name]> => portInjectionPrefix + name;
 
+/** The parts of an agent that {@link override} can replace. These are not ACL tokens. */
 export const tokens: {
+  /** The source of time and timers. */
   readonly clock: Token<Runtime["clock"]>;
+  /** The root logger. */
   readonly logger: Token<Runtime["logger"]>;
   /** A function that opens the stores of a data directory, or of `undefined` for memory. */
   readonly storage: Token<NonNullable<Runtime["openStorage"]>>;
-  /** Any port of `Runtime`. */
+  /** Returns the token of any port (runtime interface) of `Runtime`, such as "httpClient". */
   port<Name extends Capability>(name: Name): Token<Runtime[Name]>;
-  /** A plugin by its name, such as "ui". `undefined` leaves it out. */
+  /** Returns the token of a plugin, such as "ui". Override it with `undefined` to disable it. */
   plugin(name: string): Token<AgentPlugin | undefined>;
 } = {
   clock: port("clock"),
@@ -28,12 +31,22 @@ export const tokens: {
   plugin: (name) => pluginInjectionPrefix + name,
 };
 
+/** A replacement for one part of an agent. Create it with {@link override}. */
 export interface Override {
   readonly token: string;
   readonly replace: (current: never) => unknown;
 }
 
-/** `replace` gets the value that the token would have had, and returns a wrapper or another one. */
+/**
+ * Creates an entry for the `overrides` option of `createAgent`.
+ *
+ * @param replace Receives the value that the agent would otherwise use, and returns a wrapper or a
+ *   replacement.
+ * @example
+ * import { createAgent, override, tokens } from "proconsul";
+ *
+ * const agent = await createAgent({ overrides: [override(tokens.plugin("ui"), () => undefined)] });
+ */
 export function override<Value>(token: Token<Value>, replace: (current: Value) => NoInfer<Value>): Override {
   return { token, replace };
 }

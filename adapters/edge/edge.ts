@@ -2,10 +2,10 @@
  * `proconsul/edge`: Consul as a Durable Object. docs/guides/edge.md explains how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
- *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
+ * └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
  *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines
  *
- * The platform may evict the object at any moment. It holds each answer back until all writes
+ * The platform may evict the object at any moment. It delays each response until all writes
  * before it are durable, so nothing that a client has seen is lost. settings.ts reads the Worker's
  * variables, and platform.ts has the types of the platform.
  */
@@ -32,22 +32,39 @@ import { createSqlStore } from "./sql-store.ts";
 
 export type { ConsulVariables } from "./settings.ts";
 
-/** A subclass passes these to `super`. */
+/** The options of {@link Consul}. A subclass passes them to `super`. */
 export interface ConsulOptions {
+  /** Plugins to run, such as those of `proconsul/features`. Default: only the HTTP API. */
   readonly plugins?: readonly AgentPlugin[];
-  /** The time without a request or a running check after which the agent stops. Default: 30 s. */
+  /**
+   * How long the agent keeps running without a request or a running check: milliseconds, or a
+   * string such as "1m". Default: 30 s.
+   */
   readonly idleTime?: Duration;
 }
 
 const consulRules: Rules<ConsulOptions> = { plugins: listOf(parseAgentPlugin), idleTime: duration };
 const rendezvousPath = "/rendezvous";
 
-/** The agent decodes a path before it resolves "..", so no spelling of that may pass. */
+/** The agent decodes a path before it resolves "..", so encoded forms must be rejected, too. */
 const isUiPath = (path: string): boolean => /^\/ui(?:\/|$)/.test(path) && !/(?:\/|%2f)(?:\.|%2e){2}(?:\/|%2f|$)/i.test(path);
 
 /**
- * Passes a Worker's request on to the object. Only the Worker sees the path as it was sent: the
- * object's `fetch` would turn "/v1/kv/x/../a" into a request about the key "a".
+ * Forwards a Worker's request to the Durable Object. Use it instead of the object's own `fetch`,
+ * which normalizes the URL and would turn "/v1/kv/x/../a" into a request for the key "a". Only the
+ * Worker sees the original path.
+ *
+ * @returns The object's response, or a 400 response if URL normalization would change the path.
+ * @example
+ * import { forward } from "proconsul/edge";
+ *
+ * interface Env {
+ *   CONSUL: { getByName(name: string): { fetch(request: Request): Promise<Response> } };
+ * }
+ *
+ * export default {
+ *   fetch: (request: Request, env: Env) => forward(request, env.CONSUL.getByName("main")),
+ * };
  */
 export async function forward(request: Request, object: { fetch(request: Request): Promise<Response> }): Promise<Response> {
   if (!isChangedByUrlParser(request.url)) return object.fetch(request);
@@ -55,7 +72,20 @@ export async function forward(request: Request, object: { fetch(request: Request
   return new Response(`Request rejected: URL normalization would change the path. ${remedy}`, { status: 400 });
 }
 
-/** The Durable Object. Each one is a Consul of its own, and needs SQLite storage. */
+/**
+ * A Durable Object that runs an agent. Each instance is an independent Consul, and needs SQLite
+ * storage. Export this class from your Worker, or a subclass that passes options.
+ *
+ * @example
+ * import { Consul as BaseConsul, type ConsulVariables } from "proconsul/edge";
+ * import { uiPlugin } from "proconsul/features";
+ *
+ * export class Consul extends BaseConsul {
+ *   constructor(state: ConstructorParameters<typeof BaseConsul>[0], variables: ConsulVariables) {
+ *     super(state, variables, { plugins: [uiPlugin], idleTime: "1m" });
+ *   }
+ * }
+ */
 export class Consul {
   readonly #state: DurableObjectContext;
   readonly #variables: ConsulVariables;
@@ -63,6 +93,11 @@ export class Consul {
   readonly #hasUi: boolean;
   #rendezvous: Promise<Rendezvous> | undefined;
 
+  /**
+   * Called by the platform. The agent itself starts on demand.
+   *
+   * @throws {AgentError} With the code `"config-invalid"` if an option is invalid.
+   */
   constructor(state: DurableObjectContext, variables: ConsulVariables, options?: ConsulOptions) {
     const { plugins = [], idleTime = 30_000 } = parseOptions(consulRules, options, "Consul");
     this.#state = state;
@@ -88,7 +123,10 @@ export class Consul {
     this.#agent = new OnDemandAgent({ clock: createClock(), storage: state.storage, idleTime, start });
   }
 
-  /** Answers 403 without the token, and 500 with the reason if the agent cannot start. */
+  /**
+   * Handles a request, and starts the agent if necessary. Responds with 403 if the request lacks
+   * `CONSUL_HTTP_TOKEN`, and with 500 and the reason if the agent cannot start.
+   */
   async fetch(request: Request): Promise<Response> {
     try {
       const token = httpTokenFromEnv(this.#variables);
@@ -96,7 +134,8 @@ export class Consul {
       if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
       const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });
       if (await matchesHash(given ?? "", await hashOf(token))) return await this.#serve(request, url);
-      // A browser cannot send the token for a page. The UI's files hold no data, and ask for it.
+      // A browser cannot send the token when it loads a page. The UI's files contain no data, and
+      // the UI prompts for the token.
       if (this.#hasUi && request.method === "GET" && isUiPath(url.pathname))
         return await this.#agent.fetch(request).catch(() => new Response("The agent cannot start", { status: 500 }));
       return new Response("Permission denied: send this Consul's token as X-Consul-Token", { status: 403 });
@@ -106,12 +145,14 @@ export class Consul {
     }
   }
 
-  /** The platform calls this when something is due, and again if it rejects. */
+  /** The alarm handler. The platform calls it when a deadline is due, and retries if it rejects. */
   alarm(): Promise<void> {
     return this.#agent.onAlarm();
   }
 
-  /** The UI signs in by reading its token, of which an agent without ACLs knows nothing. */
+  /**
+   * The UI logs in by reading its own token. Without ACLs that fails, so respond with a stand-in.
+   */
   async #serve(request: Request, { pathname }: URL): Promise<Response> {
     const response = await this.#agent.fetch(request);
     if (!this.#hasUi || pathname !== "/v1/acl/token/self" || ![401, 501].includes(response.status)) return response;

@@ -4,7 +4,10 @@ import { isStrongSecret } from "../../plugins/auto-join/rendezvous/secrets.ts";
 
 /** The Worker's variables and secrets. */
 export interface ConsulVariables {
-  /** Every request must bring it. Without it, the object serves nobody. */
+  /**
+   * The token that every request must carry: 16 to 512 characters without spaces. If it is not set,
+   * all requests fail with 500.
+   */
   readonly CONSUL_HTTP_TOKEN?: string;
   /** The keys of a configuration file, as an object or as JSON. */
   readonly CONSUL_LOCAL_CONFIG?: string | ConfigInput;
@@ -18,7 +21,7 @@ export const agentDefaults = {
   raft_snapshot_threshold: 1024,
   raft_snapshot_interval: "10ms",
   raft_trailing_logs: 1,
-  // A deployment takes the place of both.
+  // Leaving and reloading make no sense here; redeploy the Worker instead.
   http_config: { block_endpoints: ["/v1/agent/leave", "/v1/agent/reload"] },
 };
 

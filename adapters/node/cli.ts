@@ -7,11 +7,13 @@ export type { Feature } from "../compose/left-out.ts";
 export type { RunConsulOptions };
 
 /**
- * Runs the command `consul` with the arguments of this process, and then exits the process. Compile
- * a file that calls it to get an executable with your own plugins.
+ * Runs the `consul` command with this process's arguments, and then exits the process. Compile a
+ * file that calls it to get an executable with your own plugins.
  *
  * @example
- * await runConsul({ plugins: [inventory], without: ["ui"] });
+ * import { runConsul } from "proconsul/cli";
+ *
+ * await runConsul({ plugins: [{ name: "hello", setup() {} }], without: ["ui"] });
  */
 export async function runConsul(options?: RunConsulOptions): Promise<void> {
   await runProgram(createRuntime({ gated: true }), options);

@@ -13,12 +13,44 @@ export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export type { NodeHandle } from "../compose/repair.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
 
-/** Starts an agent in this process. Resolves when it is ready. */
+/**
+ * Starts an agent in this process. By default it is a single server that keeps its data in memory
+ * and listens on free ports of 127.0.0.1.
+ *
+ * Resolves when the agent can read and write. An agent that joins a cluster waits at most 10 s for
+ * that, and then keeps trying in the background. A server with `bootstrap_expect` above 1 does not
+ * wait; call `ready` once all servers are started.
+ *
+ * @throws {AgentError} With the code `"config-invalid"` if an option or the configuration is
+ *   invalid, `"address-in-use"` if a port is taken, or `"storage-failed"` if `dataDir` cannot be
+ *   opened.
+ * @example
+ * import { createAgent } from "proconsul";
+ *
+ * const agent = await createAgent({ dataDir: "data", config: { node_name: "app-1" } });
+ * await agent.consul.kv.put("greeting", "hello");
+ * await agent.stop();
+ */
 export async function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
   return createEmbeddedAgent(await embeddedPreset(createRuntime), options);
 }
 
-/** Starts a cluster in the memory of this process. Resolves when all its members are ready. */
+/**
+ * Starts a cluster in this process, for tests. By default it has three servers and no client
+ * agents. The members keep their data in memory, and communicate over a simulated network that can
+ * be partitioned. Resolves when all members are ready.
+ *
+ * @throws {AgentError} With the code `"config-invalid"` if an option is invalid or there would be
+ *   more than 50 members, or `"timeout"` if no leader is elected within 30 s.
+ * @example
+ * import { createCluster } from "proconsul";
+ *
+ * const cluster = await createCluster({ servers: 3, clients: 1 });
+ * const leader = await cluster.leader();
+ * await leader.kill();
+ * console.log(`The new leader is ${(await cluster.leader()).name}`);
+ * await cluster.stop();
+ */
 export async function createCluster(options?: CreateClusterOptions): Promise<ClusterHandle> {
   return (await import("../compose/cluster/cluster.ts")).createEmbeddedCluster(await embeddedPreset(createRuntime), options);
 }

@@ -2,11 +2,13 @@ import { type Duration, duration } from "../../core/values/rules.ts";
 import { parseArgument } from "../client/arguments.ts";
 
 /**
- * Converts a duration as Consul's configuration has it into milliseconds. A number is taken as
+ * Converts a duration in Consul's format, such as "1m30s", to milliseconds. A number is taken as
  * milliseconds.
  *
- * @throws {ConsulError} With the code "invalid" if the value is negative or not a duration.
+ * @throws {ConsulError} With the code `"invalid"` if the value is negative or not a duration.
  * @example
+ * import { parseDuration } from "proconsul/plugin";
+ *
  * parseDuration("1m30s"); // 90000
  */
 export function parseDuration(value: Duration): number {

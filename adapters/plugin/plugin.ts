@@ -196,12 +196,16 @@ export interface LocalNode {
 }
 
 /**
- * Returns `plugin` unchanged, and lets TypeScript and editors infer the types of its context.
+ * Returns `plugin` unchanged, and lets TypeScript and editors infer the types of its context. The
+ * plugin is validated when an agent loads it.
  *
  * @example
+ * import { definePlugin } from "proconsul/plugin";
+ *
  * export default definePlugin({
  *   name: "greeter",
- *   config: z.strictObject({ greeting: z.string().default("Hello") }),
+ *   // A schema of Zod, Valibot or ArkType works here, too.
+ *   config: { parse: (input) => ({ greeting: String(input["greeting"] ?? "Hello") }) },
  *   setup({ config, addRoute }) {
  *     addRoute({ path: "/v1/greeting", handler: () => new Response(config.greeting) });
  *   },

@@ -25,9 +25,14 @@ export type { KeyValueChanges, KeyValueStore, OpenKeyValueStore } from "../web/k
  *
  * @param openStore Receives the agent's `dataDir`. The agent closes the store when it stops.
  * @returns A value for `tokens.storage`. It rejects with the code `"config-invalid"` if the agent
- * has no `dataDir`, or if the store lacks a method.
+ *   has no `dataDir`, or if the store lacks a method.
  * @throws {AgentError} With the code `"config-invalid"` if `openStore` is not a function.
  * @example
+ * import { createAgent, override, tokens } from "proconsul";
+ * import { keyValueStorage, type OpenKeyValueStore } from "proconsul/storage";
+ *
+ * declare const openSqlite: OpenKeyValueStore; // Your implementation.
+ *
  * const agent = await createAgent({
  *   dataDir: "data",
  *   overrides: [override(tokens.storage, () => keyValueStorage(openSqlite))],

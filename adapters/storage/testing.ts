@@ -34,9 +34,18 @@ export interface StorageFixture<Store> {
  * @param createFixture Called once for each test.
  * @throws {AgentError} With the code `"config-invalid"` if an argument is not a function.
  * @example
+ * import { mkdtemp, rm } from "node:fs/promises";
+ * import { tmpdir } from "node:os";
+ * import { join } from "node:path";
+ * import { test } from "node:test";
+ * import type { OpenKeyValueStore } from "proconsul/storage";
+ * import { testKeyValueStore } from "proconsul/storage/testing";
+ *
+ * declare const openSqlite: OpenKeyValueStore; // Your implementation.
+ *
  * testKeyValueStore(test, async () => {
- *   const directory = await mkdtemp(join(tmpdir(), "store-"));
- *   return { open: () => openSqlite(directory), dispose: () => rm(directory, { recursive: true }) };
+ *   const path = await mkdtemp(join(tmpdir(), "store-"));
+ *   return { open: () => openSqlite(path), dispose: () => rm(path, { recursive: true }) };
  * });
  */
 export function testKeyValueStore(test: TestFunction, createFixture: () => Promise<StorageFixture<KeyValueStore>>): void {
@@ -50,6 +59,14 @@ export function testKeyValueStore(test: TestFunction, createFixture: () => Promi
  * @param createFixture Called once for each test.
  * @throws {AgentError} With the code `"config-invalid"` if an argument is not a function.
  * @example
+ * import { test } from "node:test";
+ * import type { Storage } from "proconsul/storage";
+ * import { testStorage } from "proconsul/storage/testing";
+ *
+ * // Your implementation.
+ * declare function createTestDatabase(): Promise<{ url: string; drop(): Promise<void> }>;
+ * declare function openMyStorage(url: string): Promise<Storage>;
+ *
  * testStorage(test, async () => {
  *   const database = await createTestDatabase();
  *   return { open: () => openMyStorage(database.url), dispose: () => database.drop() };

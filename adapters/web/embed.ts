@@ -1,4 +1,7 @@
-/** The library `proconsul` in browsers and under workerd. `proconsul/web` names it everywhere. */
+/**
+ * The library `proconsul` in browsers and under workerd. On any runtime, it can be imported as
+ * `proconsul/web`.
+ */
 
 import { parseOptions } from "../../core/config/arguments.ts";
 import { AgentError } from "../../core/types/errors.ts";
@@ -24,14 +27,23 @@ export type { KeyValueStore } from "./key-value-store.ts";
 
 const openPlatformStore = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
 
+/** The options of {@link createAgent} in browsers and edge runtimes. */
 export interface CreateWebAgentOptions extends CreateAgentOptions {
   /** Opens the database that `dataDir` names. In a browser, the default is IndexedDB. */
   readonly openStore?: OpenKeyValueStore;
 }
 
 /**
- * Starts a server without sockets, and resolves when it is ready. Rejects with `config-invalid` if
- * the options ask for sockets or files.
+ * Starts a single server without sockets, and resolves when it is ready. Use it through
+ * `agent.consul` or `agent.fetch`. Its data stays in memory unless `dataDir` names a database.
+ *
+ * @throws {AgentError} With the code `"config-invalid"` if an option is invalid, or needs sockets
+ *   or files.
+ * @example
+ * import { createAgent } from "proconsul/web";
+ *
+ * const agent = await createAgent({ dataDir: "my-app" });
+ * await agent.consul.kv.put("theme", "dark");
  */
 export async function createAgent(given?: CreateWebAgentOptions): Promise<AgentHandle> {
   const rules: Rules<CreateWebAgentOptions> = { ...agentRules, openStore: callback };

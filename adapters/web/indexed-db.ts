@@ -25,7 +25,16 @@ export async function openIndexedDb(dataDir: string): Promise<KeyValueStore> {
   }
 }
 
-/** Removes a `dataDir` from the browser. Rejects with `storage-failed` while an agent uses it. */
+/**
+ * Deletes the IndexedDB database of a `dataDir`.
+ *
+ * @throws {AgentError} With the code `"storage-failed"` while an agent uses the database, or
+ *   `"not-supported"` if the page has no Web Locks API, which requires HTTPS.
+ * @example
+ * import { eraseData } from "proconsul/web";
+ *
+ * await eraseData("my-app");
+ */
 export async function eraseData(dataDir: string): Promise<void> {
   const unlock = await lock(dataDir);
   await promisifyRequest(indexedDB.deleteDatabase(databaseOf(dataDir))).finally(unlock);

@@ -1,23 +1,26 @@
 import type { Bytes } from "../../core/types/bytes.ts";
 
 /**
- * Bytes by name, with transactions: the least that an agent needs of a database. Calls take effect
- * in the order in which they were made. Only one agent may have the same store open.
+ * A transactional key-value store: the minimum that an agent needs from a database. Calls must take
+ * effect in the order in which they were made. Only one agent may have a store open at a time.
  */
 export interface KeyValueStore {
+  /** Returns the value of a key, or undefined if the key does not exist. */
   get(name: string): Promise<Bytes | undefined>;
-  /** The names that start with `prefix`, sorted. */
+  /** Returns the keys that start with `prefix`, sorted. */
   names(prefix: string): Promise<readonly string[]>;
-  /** The values whose keys start with `prefix`, in the order of the keys. */
+  /** Returns the values whose keys start with `prefix`, sorted by key. */
   contents(prefix: string): Promise<readonly Bytes[]>;
   /**
-   * Stores all changes or none, and resolves when they are durable. `undefined` removes a key.
-   * Each content has a buffer of its own, which the caller does not touch again.
+   * Applies the changes atomically, and resolves when they are durable. The store may keep the
+   * values without copying them: each has its own buffer, which the caller does not use again.
    */
   change(changes: KeyValueChanges): Promise<void>;
+  /** Closes the store. The agent calls this when it stops. */
   close(): Promise<void>;
 }
 
+/** The new value of each changed key. `undefined` deletes the key. */
 export type KeyValueChanges = ReadonlyMap<string, Bytes | undefined>;
 
 /** Opens the store that a `dataDir` names. */

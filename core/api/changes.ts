@@ -29,14 +29,15 @@ import type { LogIndex, Millis } from "../types/ids.ts";
 import { readCacheKey } from "./read-key.ts";
 import type { CachedResult, ReadOptions, SharedRead, StoreApi } from "./store.ts";
 
+/** Selects the changes to read, and where to start. */
 export interface ChangesOptions extends ChangeSelection, Partial<Omit<ReadOptions, "cancel" | "maxStale" | "source">> {
   /**
-   * The ID of the last change that was handled, or the index of any read. "now" skips earlier
-   * changes, and "state" begins with all current records. Default: the oldest change that is
-   * remembered.
+   * Where to start: after the change with this ID, or after the index of any read. "now" skips
+   * earlier changes, and "state" starts with all current records. Default: the oldest retained
+   * change.
    */
   readonly after?: string | LogIndex | undefined;
-  /** Ends the iteration. An `AbortSignal` fits. */
+  /** Stops the iteration when aborted. Accepts an `AbortSignal`. */
   readonly signal?: Cancel;
 }
 
@@ -55,7 +56,7 @@ export interface ChangeReadContext<Rendered extends object> {
 const heartbeat: Millis = 15_000;
 const retryFirst: Millis = 100;
 const retryMax: Millis = 2000;
-/** These errors do not pass with time. */
+/** Errors that a retry would not fix. */
 const lasting: readonly ErrorCode[] = ["not-supported", "unknown-method", "permission-denied", "bad-request"];
 
 /**
@@ -81,7 +82,7 @@ export async function readChanges<Rendered extends object>(
   return wait === undefined || isNews(result, start) ? result : waitForChanges(reader, start, wait);
 }
 
-/** A lower index is that of a reset. */
+/** An index below the cursor means a reset, which is also reported. */
 function isNews({ meta }: CachedResult<object>, cursor: Cursor): boolean {
   return meta.index !== cursor.index || cursor.position !== undefined;
 }

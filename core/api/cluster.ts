@@ -23,7 +23,7 @@ export interface RaftPeer {
   readonly address: string;
   readonly voter: boolean;
   readonly leader: boolean;
-  /** The end of the server's log when the leader last asked. Undefined if that is not known. */
+  /** The server's last log index when the leader last queried it. Undefined if unknown. */
   readonly lastIndex?: LogIndex;
 }
 
@@ -36,14 +36,18 @@ export interface DatacenterCoordinates {
   readonly coordinates: readonly { readonly node: string; readonly coordinate: Coordinate }[];
 }
 
+/** The cluster as this agent sees it: gossip members, Raft peers and datacenters. */
 export interface ClusterApi {
+  /** Returns the members of the LAN or WAN gossip pool that this agent knows. */
   members(pool: "lan" | "wan"): readonly Member[];
   /**
    * Reports which members said that another had failed, and why. With `node`, reports
    * on that member alone. Absent without gossip.
    */
   evidence?(pool: "lan" | "wan", node?: string): FailureDetectorReport;
+  /** Returns this agent's own member record. */
   self(): Member;
+  /** Returns this agent's network coordinate, from which round-trip times are estimated. */
   coordinate(): Coordinate;
   /** The RPC address of the leader as "ip:port". "" if no leader is known. */
   leader(): string;
@@ -60,9 +64,11 @@ export interface ClusterApi {
    */
   removeRaftServer(id: string, where?: WriteOptions): Promise<void>;
   /**
-   * Lets another server lead: the one with this ID or, without an ID, the one that has most of the
-   * log. Resolves when another server leads. Rejects with `rejected`, or with `timeout` if none
-   * took over.
+   * Transfers leadership to the server with this ID or, without an ID, to the one with the most
+   * up-to-date log. Resolves when another server is the leader.
+   *
+   * @throws {AgentError} With the code `"rejected"` if the transfer is refused, or `"timeout"` if
+   *   no server took over.
    */
   transferLeadership(id: string | undefined, where?: WriteOptions): Promise<void>;
   /** All known datacenters, nearest first. This agent's own datacenter has no distance. */
@@ -76,9 +82,23 @@ export interface ClusterApi {
    * `no-datacenter`.
    */
   statusOf(datacenter: string): Promise<{ readonly leader: string; readonly peers: readonly string[] }>;
+  /** Whether this agent currently considers itself the Raft leader. */
   isLeader(): boolean;
-  /** Returns the number of members that were joined. Rejects with `rejected` and Consul's text. */
+  /**
+   * Joins the gossip pool through the agents at these addresses.
+   *
+   * @returns The number of agents that were joined.
+   * @throws {AgentError} With the code `"rejected"` and Consul's error message if the join fails.
+   */
   join(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
+  /**
+   * Marks a failed member as having left.
+   *
+   * @param prune Also removes the member from the member list.
+   * @param onlyWan Affects only the WAN pool. Default: false.
+   * @throws {AgentError} With the code `"rejected"` if there is no such member, or if `onlyWan` is
+   *   used on a client agent.
+   */
   forceLeave(node: string, prune: boolean, onlyWan?: boolean): Promise<void>;
 }
 

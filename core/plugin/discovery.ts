@@ -7,6 +7,7 @@ import type { ExtensionPoint } from "./plugin.ts";
 
 /** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
 export interface DiscoveryProvider<Context = DiscoveryContext> {
+  /** The NAME in `provider=NAME`. */
   readonly name: string;
   /** For `consul discover NAME`. The first line says what the provider finds. */
   readonly help?: string;
@@ -28,8 +29,11 @@ export interface DiscoveryProvider<Context = DiscoveryContext> {
 
 /** Declares one `key=value` of a provider's entries. A wrong entry fails with `config-invalid`. */
 export interface DiscoveryKey {
+  /** The key's description in the provider's help. */
   readonly help: string;
+  /** Whether an entry without this key is invalid. Default: false. */
   readonly required?: boolean;
+  /** The value used if an entry omits the key. Default: none. */
   readonly default?: string;
   /** The only values that the key takes. */
   readonly oneOf?: readonly string[];

@@ -14,9 +14,13 @@ type LogFields = Readonly<Record<string, unknown>>;
  * logger.info("Synced the inventory", { hosts: 12 });
  */
 export interface PluginLogger {
+  /** Logs at the level DEBUG. At every level, `fields` are appended as `key=value`. */
   debug(message: string, fields?: LogFields): void;
+  /** Logs at the level INFO. */
   info(message: string, fields?: LogFields): void;
+  /** Logs at the level WARN. */
   warn(message: string, fields?: LogFields): void;
+  /** Logs at the level ERROR. */
   error(message: string, fields?: LogFields): void;
   /** Logs at a level that is chosen at run time. */
   log(level: LogLevel, message: string, fields?: LogFields): void;

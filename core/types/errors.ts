@@ -6,7 +6,7 @@
  * must never continue.
  */
 
-/** The codes are stable: callers decide by them, never by the text. */
+/** The kind of an {@link AgentError}. Codes are stable, so match on them and not on messages. */
 export type ErrorCode =
   | "bad-request" //          the caller's input is wrong; HTTP 400
   | "rejected" //             understood and refused, in Consul's words; HTTP 500 with the raw text
@@ -45,6 +45,7 @@ export interface AgentErrorOptions {
 
 /** Thrown when something outside this program failed, or when a request was refused. */
 export class AgentError extends Error {
+  /** Identifies the kind of failure, such as "timeout" or "permission-denied". */
   readonly code: ErrorCode;
 
   constructor(code: ErrorCode, options: AgentErrorOptions) {
@@ -73,7 +74,7 @@ export function noLeader(): AgentError {
   return new AgentError("no-leader", { message: "No cluster leader" });
 }
 
-/** Too many requests wait for a leader. Clients must take it for any other failure to find one. */
+/** Too many requests are waiting for a leader. To clients it must look like any no-leader error. */
 export const tooManyHeldError: AgentError = noLeader();
 
 export function shuttingDown(): AgentError {
@@ -98,7 +99,7 @@ export function unreachable(value: never): never {
   throw new Error(`unreachable: ${JSON.stringify(value)}`);
 }
 
-/** Also knows the errors of another realm. Under Jest, all errors of Node's modules are such. */
+/** Also recognizes errors from another realm, such as those of Node's modules under Jest. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || /^\[object (Error|DOMException)]$/.test(Object.prototype.toString.call(value));
 }
@@ -112,7 +113,9 @@ export function messageOf(error: unknown): string {
   return error.message === "" && isError(error.cause) ? error.cause.message : error.message;
 }
 
-/** Ends a stream that has done its work. It is made once, because a stack trace is costly. */
+/**
+ * The reason for closing a finished stream. It is created once, because stack traces are costly.
+ */
 export const closedLocallyError = new AgentError("closed", { message: "use of closed network connection" });
 
 /** Consul's text when a client agent has no server to ask. */

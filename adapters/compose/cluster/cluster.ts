@@ -1,6 +1,6 @@
 /**
- * A cluster inside your process, for tests. Its members are whole agents with real time. They keep
- * their data in memory, and reach each other through network.ts, which can be cut.
+ * An in-process cluster for tests. Its members are complete agents that run in real time. They keep
+ * their data in memory, and communicate through network.ts, which can simulate partitions.
  */
 
 import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
@@ -26,15 +26,15 @@ const settings = {
   ports: { ...memoryNetworkPortNumbers, serf_wan: -1 },
   performance: { raft_multiplier: 1 },
   gossip_lan: { gossip_interval: "50ms", probe_interval: "200ms", probe_timeout: "100ms" },
-  // A server that is cut off keeps its vote, so that the same cluster is there after `heal`.
+  // A partitioned server stays a voter, so that the cluster is unchanged after `heal`.
   autopilot: { cleanup_dead_servers: false },
 };
 
 /** `config` and `plugins` apply to every member. Each line of `log` begins with a member's name. */
 export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" | "plugins" | "log"> {
-  /** Default: 3. */
+  /** The number of servers. Together with `clients`, at most 50. Default: 3. */
   readonly servers?: number;
-  /** Default: 0. */
+  /** The number of client agents. Default: 0. */
   readonly clients?: number;
 }
 
@@ -46,31 +46,61 @@ const clusterRules: Rules<CreateClusterOptions> = {
   log: agentRules.log,
 };
 
-/** `url` and `dns` are real, and no partition affects them. Agents outside cannot join. */
+/**
+ * An agent of an in-process cluster. `url` and `dns` are real sockets, which partitions do not
+ * affect. Agents outside the cluster cannot join it.
+ */
 export interface ClusterMember extends AgentHandle {
-  /** "server-1", "client-2". */
+  /** The node name, such as "server-1" or "client-2". */
   readonly name: string;
-  /** Ends the agent without notifying the others, who find it failed. Its data are kept. */
+  /**
+   * Simulates a crash: stops the agent without notifying the others, which detect it as failed. Its
+   * data is kept for `restart`.
+   */
   kill(): Promise<void>;
   /**
-   * Kills the agent if it runs, and starts it again from its data. `url`, `dns`, `store` and the
-   * other fields then belong to the new agent. A partition stays.
+   * Kills the agent if it is running, and starts it again with its data. `url`, `dns`, `store` and
+   * the other fields then refer to the new agent. A partition stays in effect.
+   *
+   * @throws {AgentError} With the code `"bad-request"` if the cluster has been stopped.
    */
   restart(): Promise<void>;
-  /** Cuts this member and its `companions` off from all others. They still reach each other. */
+  /**
+   * Partitions this member and its `companions` from the rest of the cluster. They can still reach
+   * each other.
+   *
+   * @throws {AgentError} With the code `"bad-request"` if a companion is not in this cluster.
+   * @example
+   * import { createCluster } from "proconsul";
+   *
+   * const cluster = await createCluster();
+   * const oldLeader = await cluster.leader();
+   * oldLeader.partition();
+   * await cluster.leader(); // The other two servers elect a new leader.
+   * await oldLeader.heal();
+   */
   partition(...companions: readonly ClusterMember[]): void;
-  /** Connects this member again to all that are not cut off. */
+  /** Reconnects this member to all members that are not partitioned. */
   heal(): Promise<void>;
 }
 
+/** A running in-process cluster, as returned by `createCluster`. */
 export interface ClusterHandle {
+  /** All servers, including those that were killed. */
   readonly servers: readonly ClusterMember[];
+  /** All client agents, including those that were killed. */
   readonly clients: readonly ClusterMember[];
-  /** Waits for a leader that a majority follows now. Rejects with `timeout` after 30 s. */
+  /**
+   * Waits until a leader has the support of a majority, and returns it.
+   *
+   * @throws {AgentError} With the code `"timeout"` after 30 s, or at once if no member is running.
+   */
   leader(): Promise<ClusterMember>;
-  /** Ends all partitions. */
+  /** Removes all partitions. */
   heal(): Promise<void>;
+  /** Stops all members. They cannot be restarted afterwards. */
   stop(): Promise<void>;
+  /** Calls {@link stop}, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -149,7 +179,7 @@ async function addMember(context: ClusterContext, name: string, role: object): P
     );
   let agent = await start({ start_join: others() });
   let restarting: Promise<void> | undefined;
-  // An agent that is starting cannot be ended yet, and would run on unnoticed.
+  // An agent cannot be stopped while it starts, so wait for the restart, or it would keep running.
   const afterRestart = (act: () => Promise<void>) => (): Promise<void> => (restarting ? restarting.then(act, act) : act());
   const end = (): Promise<void> => {
     running.delete(member);
@@ -211,7 +241,7 @@ function memoryDisk(): readonly Override[] {
 const copyFields = (target: object, agent: AgentHandle): AgentHandle =>
   Object.defineProperties(target, Object.getOwnPropertyDescriptors(agent)) as AgentHandle;
 
-/** A leader that was cut off still believes in itself for a while, so a write has to prove it. */
+/** A partitioned leader still reports itself as leader for a while, so a write must confirm it. */
 async function leaderOf({ clock, running }: ClusterContext): Promise<ClusterMember> {
   const deadline = clock.monotonic() + leaderWaitMax;
   const pending = new Set<ClusterMember>();

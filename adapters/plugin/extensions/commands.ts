@@ -42,6 +42,7 @@ export type CommandFlags = Readonly<Record<string, CommandFlag>>;
 export interface CommandFlag {
   /** A "duration" such as 1m30s arrives in milliseconds. A "list" may be given several times. */
   readonly type: keyof FlagTypes;
+  /** The flag's description in the output of `-h`. */
   readonly help: string;
   /** Without a default, a missing flag is `undefined`; a boolean is false, and a list is empty. */
   readonly default?: string | number | boolean | readonly string[];
@@ -63,6 +64,7 @@ type FlagValue<Flag extends CommandFlag> = Flag extends { default: unknown } | {
 
 /** The argument of {@link PluginCommand.run}. */
 export interface CommandContext<Flags extends CommandFlags = CommandFlags> {
+  /** The parsed flags, with their defaults applied. */
   readonly flags: { readonly [Name in keyof Flags]: FlagValue<Flags[Name]> };
   /** The positional arguments. */
   readonly args: readonly string[];
@@ -79,6 +81,8 @@ export interface CommandContext<Flags extends CommandFlags = CommandFlags> {
  * Returns `command` unchanged, and lets TypeScript infer the types of its flags.
  *
  * @example
+ * import { defineCommand } from "proconsul/plugin";
+ *
  * const hello = defineCommand({
  *   name: "hello",
  *   summary: "Print a greeting",

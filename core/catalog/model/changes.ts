@@ -92,17 +92,17 @@ export type SelectableKind = (typeof selectableKinds)[number];
 export interface ChangeSelection {
   /** Default: all kinds. */
   readonly kinds?: readonly SelectableKind[] | undefined;
-  /** Keys that begin with this. */
+  /** Selects the keys with this prefix. */
   readonly prefix?: string | undefined;
   /** The instances of this service, and their checks. */
   readonly service?: string | undefined;
   /** This node, with its services, checks and sessions. */
   readonly node?: string | undefined;
-  /** Without a cursor: only so many of the newest changes. */
+  /** If no start position is given, returns only this many of the newest changes. */
   readonly last?: number | undefined;
-  /** Leaves the values of keys empty. */
+  /** Omits the values of keys. Default: false. */
   readonly withoutValues?: boolean | undefined;
-  /** No state follows a `reset`. */
+  /** Omits the current records that normally follow a `reset`. Default: false. */
   readonly withoutState?: boolean | undefined;
 }
 

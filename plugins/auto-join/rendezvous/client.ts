@@ -12,11 +12,15 @@ import {
   utf8,
 } from "../../../core/plugin/mod.ts";
 
+/** A request for {@link callRendezvous}. */
 export interface RendezvousCall extends Pick<HttpClientRequest, "method" | "tls" | "cancel" | "responseBytesMax"> {
-  /** As `parseRendezvousUrl` returns it. */
+  /** The server's base URL, as returned by `parseRendezvousUrl`. */
   readonly endpoint: string;
+  /** Appended to `endpoint`, such as "/v1/health". */
   readonly path: string;
+  /** Sent as a bearer token. */
   readonly token: string;
+  /** Sent as JSON. Default: no body. */
   readonly body?: JsonObject | undefined;
 }
 
@@ -25,8 +29,13 @@ const responseBytesMax = 64 * 1024;
 const reasonLengthMax = 300;
 
 /**
- * Resolves with the answer, whose fields are not checked. Rejects as the client does, or with
- * `rejected`. Follows no redirect, because that could take the token elsewhere.
+ * Sends one request to a rendezvous server, with a timeout of 10 s. Redirects are not followed,
+ * because they could leak the token to another host.
+ *
+ * @returns The JSON body of the response. Its fields are not validated.
+ * @throws {AgentError} With the code `"rejected"` if the status is 300 or above, or if the body is
+ *   not a JSON object or exceeds `responseBytesMax` (default: 64 KiB). Errors of `client` are
+ *   passed on.
  */
 export async function callRendezvous(client: HttpClient, call: RendezvousCall): Promise<JsonObject> {
   const { endpoint, path, token, body, ...rest } = call;

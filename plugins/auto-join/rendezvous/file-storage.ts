@@ -5,7 +5,10 @@ import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import type { RendezvousStorage } from "./storage.ts";
 
-/** `list` rejects with `storage-failed` at a corrupt file, and names it below `directory`. */
+/**
+ * Creates a rendezvous storage with one checksummed file for each record. Its `list` rejects with
+ * `storage-failed` if a file is corrupt. `directory` is used only in that error's message.
+ */
 export function fileStorage(files: FileStore, directory: string): RendezvousStorage {
   const read = async (key: string): Promise<string> => {
     const content = text((await files.get(key)) ?? emptyBytes);

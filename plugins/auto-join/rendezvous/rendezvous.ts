@@ -27,26 +27,51 @@ import type { RendezvousStorage } from "./storage.ts";
 import { openTable } from "./table.ts";
 import { Tokens, tokenRoutes } from "./tokens.ts";
 
+/** The options of {@link createRendezvous}. */
 export interface RendezvousOptions {
+  /** Where the server stores its tokens, leases and join codes. */
   readonly storage: RendezvousStorage;
-  /** Opens /v1/admin/. At least 16 characters. Without it, those routes refuse everybody. */
+  /**
+   * The bearer token for the routes under /v1/admin/: 16 to 512 characters without spaces. Default:
+   * none, so those routes respond with 401.
+   */
   readonly adminToken?: string | undefined;
-  /** Default: one line of JSON on the console. */
+  /** Receives audit events, which contain no secrets. Default: logs one line of JSON for each. */
   readonly audit?: RouteDependencies["audit"];
+  /**
+   * Overrides individual limits. By default, a lease lasts 90,000 ms, a client may send 50 requests
+   * per second with bursts of 500, and 256 writes may be queued. The server keeps at most 10,000
+   * tokens and 10,000 leases, and 1,000 leases for each infrastructure.
+   */
   readonly limits?: Partial<Limits>;
+  /** Returns the wall-clock time in milliseconds since 1970. Default: `Date.now`. */
   readonly now?: RouteDependencies["now"];
-  /** Default: `performance.now`. */
+  /** Returns a monotonic time in milliseconds. Default: `performance.now`. */
   readonly monotonic?: RouteDependencies["monotonic"];
 }
 
+/** A rendezvous server. Pass its `fetch` to any HTTP server. */
 export interface Rendezvous {
-  /** `from` is the client's IP address. Clients without one share a single rate limit. */
+  /**
+   * Handles a request. `from` is the client's IP address, for rate limiting. Requests without one
+   * share a single rate limit.
+   */
   readonly fetch: (request: Request, from?: string | null) => Promise<Response>;
 }
 
 const bodyBytesMax = 8192;
 
-/** Reads the storage, and rejects if that fails. Rejects with `config-invalid` at a bad option. */
+/**
+ * Creates a rendezvous server, through which agents find each other, as a fetch handler. Loads all
+ * records from the storage first, and rejects if that fails.
+ *
+ * @throws {AgentError} With the code `"config-invalid"` if `adminToken` is invalid.
+ * @example
+ * import { createRendezvous, memoryStorage } from "proconsul/rendezvous";
+ *
+ * const rendezvous = await createRendezvous({ storage: memoryStorage() });
+ * const response = await rendezvous.fetch(new Request("http://localhost/v1/health"), "10.0.0.1");
+ */
 export async function createRendezvous(options: RendezvousOptions): Promise<Rendezvous> {
   const { storage, adminToken, now = Date.now, monotonic = () => performance.now() } = options;
   if (adminToken !== undefined && !isStrongSecret(adminToken)) {

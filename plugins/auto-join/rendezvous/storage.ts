@@ -1,18 +1,19 @@
 /** The place where a rendezvous server keeps its records. */
 
 /**
- * Texts under keys such as "tokens/3fa9". Only one rendezvous server may use a storage at a time.
- * It reads everything when it starts, and never has two writes under way.
+ * Stores strings under keys such as "tokens/3fa9". Only one rendezvous server may use a storage at
+ * a time. The server reads all records at startup, and never writes concurrently.
  */
 export interface RendezvousStorage {
+  /** Returns all records whose keys start with `prefix`. */
   list(prefix: string): Promise<Iterable<readonly [key: string, value: string]>>;
   /** Replaces the value atomically, and resolves when that is durable. */
   put(key: string, value: string): Promise<void>;
-  /** Resolves when that is durable. Harmless if the key is missing. */
+  /** Deletes a key, and resolves when that is durable. Does nothing if the key does not exist. */
   delete(key: string): Promise<unknown>;
 }
 
-/** Forgets everything when the process ends. */
+/** Creates a rendezvous storage in memory. Its data is lost when the process exits. */
 export function memoryStorage(): RendezvousStorage {
   const values = new Map<string, string>();
   return {
@@ -26,7 +27,10 @@ interface ObjectStorage extends Omit<RendezvousStorage, "list"> {
   list<Value>(options: { prefix: string }): Promise<Map<string, Value>>;
 }
 
-/** Takes `state.storage` of a Durable Object, which holds answers back until writes are durable. */
+/**
+ * Creates a rendezvous storage on `state.storage` of a Durable Object. The platform delays
+ * responses until the writes before them are durable.
+ */
 export function durableObjectStorage(storage: ObjectStorage): RendezvousStorage {
   return {
     list: (prefix) => storage.list<string>({ prefix }),

@@ -6,6 +6,7 @@ import { bodyOf, httpException, textField } from "./request.ts";
 import { hashOf, matchesHash, randomHex } from "./secrets.ts";
 import type { Table } from "./table.ts";
 
+/** Describes a token of a rendezvous server, without its secret. */
 export interface TokenInfo {
   readonly id: string;
   readonly infrastructure: string;
