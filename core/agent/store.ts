@@ -3,7 +3,7 @@
  *
  * - A request without a token gets the default one. The methods that wait reject with
  *   `permission-denied` for the recovery token, which is never sent.
- * - `limits.rpc_rate` applies. Consul limits what an agent asks of the servers, even if it is one.
+ * - `limits.rpc_rate` applies. As in Consul, it limits requests to the servers, even on a server.
  * - At a server, `limits.request_limits` applies, too (server/request-limiter.ts).
  * - After a reboot, a new session waits until the old ones have ended (local/reboot.ts).
  */
@@ -45,7 +45,7 @@ export interface AgentStoreOptions {
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
   readonly reboot?: Pick<Reboot, "admit">;
-  /** Called before the caller learns of its new session. */
+  /** Called after a session is created, before the result is returned to the caller. */
   readonly onSessionCreated?: () => void;
 }
 
@@ -57,7 +57,10 @@ export class AgentStore implements StoreApi {
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
-  /** For the two calls of a renewal. A surge of other requests must not make sessions expire. */
+  /**
+   * A separate limit for the two calls that renew a session, so that a surge of other requests
+   * cannot make sessions expire.
+   */
   readonly #renewalLimit: RateLimit;
   readonly #requestLimiter: RequestAdmission | undefined;
   readonly #refusals: RefusalLog;
@@ -116,7 +119,8 @@ export class AgentStore implements StoreApi {
 
   write(command: Command, options: WriteOptions = {}): Promise<CommandResult> {
     try {
-      // The ACL layer and the RPC encoders read the command before it reaches a log.
+      // Validate here, because the ACL layer and the RPC encoders read the command before Raft
+      // does.
       requireValidCommand(command);
       this.#take();
       this.#requestLimiter?.admitCommand(command.kind, options.source);
@@ -143,15 +147,15 @@ export class AgentStore implements StoreApi {
     return this.#store.renewSession(id, this.#withToken(options));
   }
 
-  /** Puts a call under the same limit that is no method of the store. */
+  /** Applies the store's rate limit to a call that does not go through the store. */
   async counted<Result>(call: () => Promise<Result>): Promise<Result> {
     this.#take();
     return call();
   }
 
   /**
-   * Under a limit, `sharedNow` returns nothing, so that each request is counted once,
-   * by the slower methods.
+   * While a rate limit is set, `sharedNow` returns nothing, so that each request takes the slower
+   * path and is counted exactly once.
    */
   #isUnlimited(): boolean {
     return this.#limits().rpcRate === Number.POSITIVE_INFINITY && this.#requestLimiter?.limitsReads !== true;
@@ -164,7 +168,7 @@ export class AgentStore implements StoreApi {
   #withToken<Options extends WriteOptions>(options: Options): Options {
     const given = options.token ?? "";
     const token = this.#tokens?.toSend(given) ?? given;
-    // `cancel` may be a getter, which a copy would lose.
+    // Copy `cancel` explicitly, because it may be a getter, which the spread would skip.
     return token === given ? options : { ...options, cancel: options.cancel, token };
   }
 

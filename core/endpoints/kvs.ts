@@ -122,7 +122,7 @@ function isConditional(op: KvOp): boolean {
   return op.op !== "set" && op.op !== "delete" && op.op !== "deleteTree";
 }
 
-/** Consul answers false to every operation without a condition, although it always takes effect. */
+/** Consul returns false for every unconditional operation, although it always takes effect. */
 export function encodeKvResult(op: KvOp, result: CommandResult): boolean {
   return isConditional(op) && result.kind === "conditional" && result.isApplied;
 }

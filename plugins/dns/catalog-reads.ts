@@ -1,10 +1,10 @@
 /**
  * Reads the catalog for DNS. It uses this agent's own copy if that can answer, and asks a server
- * or the agent's cache otherwise. All questions about a service share one list of its
+ * or the agent's cache otherwise. All queries for a service share one list of its
  * instances.
  *
- * The keys of the shared views are made here. Those of `readKey` are longer, and each question has
- * to build and hash one.
+ * The keys of the shared views are made here. Those of `readKey` are longer, and each query has to
+ * build and hash one.
  */
 import { isUnknownTokenError } from "../../core/acl/denial.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
@@ -56,11 +56,11 @@ interface AddressRecords {
   readonly prefix: string | undefined;
 }
 
-/** The names with dots among those of nodes or prepared queries. */
+/** The node or prepared query names that contain dots. */
 export interface DottedNodeOrQueryNames {
   /** In lower case. */
   readonly names: readonly string[];
-  /** Whether a template takes names with dots, of which there is no list. */
+  /** Whether a query template can match names with dots. Such names cannot be listed. */
   readonly isOpen: boolean;
   readonly bytes: number;
 }
@@ -85,11 +85,14 @@ const viewBytes = 1024;
  * stale in the metrics.
  */
 const staleAfter = 5000;
-/** In milliseconds. Without `cache_max_age` Consul keeps an execution. */
+/** How long Consul caches a prepared query's result without `cache_max_age`, in milliseconds. */
 const executionAgeMaxDefault = 1000;
-/** In milliseconds. A call to servers that are away fails only after resolvers have given up. */
+/**
+ * The timeout for executing a prepared query, in milliseconds. Without it, a call to unreachable
+ * servers would fail only after DNS resolvers have given up.
+ */
 const executionTimeout = 500;
-/** Finds a dot in a regular expression that stands for itself. */
+/** Matches a literal dot in the source of a regular expression. */
 const literalDot = /\\\.|\[\.\]/;
 
 export class CatalogReads {
@@ -143,7 +146,7 @@ export class CatalogReads {
     );
   }
 
-  /** At least one node of each domain. All questions share this read, whatever their names. */
+  /** Returns dotted node names, at least one for each domain. All DNS queries share this read. */
   dottedNodes(datacenter: string, settings: Settings, freshness: StaleReadFlag): MaybePromise<DottedNodeOrQueryNames> {
     const query: QueryOf<"nodes"> = { kind: "nodes", filter: '"." in Node', onePerDomain: true };
     const make = (nodes: QueryResults["nodes"]) => dottedNamesOf(nodes.map(({ node }) => node));
@@ -161,7 +164,10 @@ export class CatalogReads {
     return this.#read({ key: "dns dotted queries", query, datacenter, make, freshness }, settings);
   }
 
-  /** True also if no server tells, because a resolver would keep a wrong NXDOMAIN. */
+  /**
+   * Whether the datacenter exists. Also true if no server responds, because resolvers would cache a
+   * wrong NXDOMAIN.
+   */
   hasDatacenter(datacenter: string, settings: Settings): MaybePromise<boolean> {
     const { cluster } = this.#options.agent;
     if (isLocalDatacenter(datacenter, settings) || cluster.datacenters().includes(datacenter)) return true;
@@ -255,7 +261,7 @@ export class CatalogReads {
   }
 }
 
-/** With 0, `use_cache` keeps its answers for as long as Consul does. */
+/** Whether a cached result is too old. With a maximum age of 0, it is kept as long as in Consul. */
 function isPastMaxAge({ age = 0 }: CachedResult<object> & { readonly age?: number }, { config }: Settings): boolean {
   return config.dns.serveStaleMaxAge > 0 && age >= config.dns.serveStaleMaxAge;
 }

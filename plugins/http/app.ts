@@ -1,5 +1,5 @@
 /**
- * The one way of a request through the HTTP API.
+ * The path that every request takes through the HTTP API.
  *
  *   socket ─────────────────────┐         ┌─ remembered target ─► its shared read ─┐
  *                               ├► handle ┤                                        ├─► finish
@@ -48,7 +48,7 @@ const uiIsOff =
   "The web UI is off at this agent. Restart the agent with -ui, or with `ui = true` in its configuration. " +
   "To get the web UI without a restart, run `consul console -http-addr=ADDRESS` with the address of this agent.";
 
-/** It does not repeat the path, which may hold a secret. */
+/** This message does not include the path, which may contain a secret. */
 const writeNotRedirected =
   'Nothing was changed: the path has "//", "." or "..", or lacks its last slash, and a write is never redirected. ' +
   "Look for an empty variable, or a slash at the end of the agent's address. " +
@@ -67,7 +67,7 @@ export class HttpApp {
   readonly #metrics: ReadonlyMap<Route, RouteMetrics>;
   readonly #observer: RequestObserver;
   #config: AgentConfig | undefined;
-  /** The configured headers that every reply of a kind has. */
+  /** The configured headers to add to every response, for API routes and for pages. */
   #extra: ExtraHeaders = { api: [], page: [] };
 
   constructor(context: ApiContext, routes: readonly Route[]) {
@@ -82,7 +82,7 @@ export class HttpApp {
       this.#router.add(METHOD_NAME_ALL, route.path.endsWith("/") ? `${route.path}*` : route.path, route);
   }
 
-  /** Never throws and never rejects. The caller leaves out the body of a reply to HEAD. */
+  /** Handles a request. Never throws or rejects. For HEAD, the caller must omit the body. */
   handle(request: DirectRequest): HttpReply | Promise<HttpReply> {
     this.#follow(this.#context.agent.config);
     const remembered = request.method === "GET" ? this.#readRemembered(request) : undefined;
@@ -116,7 +116,7 @@ export class HttpApp {
     return routable(path.startsWith("/") ? path : "/");
   }
 
-  /** A reload replaces the configuration, and the same target may have another meaning then. */
+  /** Clears cached state after a reload, because a request target may now be parsed differently. */
   #follow(config: AgentConfig): void {
     if (config === this.#config) return;
     this.#config = config;
@@ -124,7 +124,7 @@ export class HttpApp {
     this.#extra = extraHeaders(config);
   }
 
-  /** Answers a target that a route has answered before, without a promise if it need not wait. */
+  /** The fast path for a cached request target. Returns synchronously unless it has to wait. */
   #readRemembered(request: DirectRequest): HttpReply | Promise<HttpReply> | undefined {
     if (hasUnusualHeader(request)) return undefined;
     const { clock } = this.#context;
@@ -167,7 +167,7 @@ export class HttpApp {
     }
   }
 
-  /** Measures and logs a remembered read as `serve` would. */
+  /** Records the metrics and log line of a fast-path read, as `serve` would. */
   #record(request: DirectRequest, read: SharedReplyRead, secret: string | undefined, status: number, begun: Millis): void {
     if (read.metrics === undefined) {
       const found = this.#find(request);
@@ -193,13 +193,13 @@ export class HttpApp {
     const { headers } = found.reply;
     const location = headers.includes("Location") ? (headers[headers.indexOf("Location") + 1] as string) : "";
     if (redactUrlTokens(location) === location) return found;
-    // A redirect would echo the secret, or lose it. A read of the API gets its answer at once.
+    // A redirect would expose the secret or drop it. So an API read is served directly instead.
     if (method === "GET" && location.startsWith("/v1/")) return this.#findTarget(method, location, request);
     return { kind: "reply", reply: textReply(400, `A URL with a token is not redirected. Use ${redactUrlTokens(location)}`) };
   }
 
   #findTarget(method: string, target: string, request: Pick<HttpRequest, "header">): Found {
-    // Caches keep the names in the target of a read.
+    // Copy a read's target, because caches keep slices of it, which would retain the whole request.
     const parsed = parseTarget(method === "GET" ? copyOfText(target) : target);
     switch (parsed.kind) {
       case "malformed":
@@ -249,7 +249,7 @@ export class HttpApp {
     return ui || uiDir !== "" ? redirect(method, pageLocation(request, "/", uiContentPath)) : rootReply;
   }
 
-  /** Runs a route as Consul runs an endpoint. */
+  /** Runs a route, with the checks and error handling that Consul applies to every endpoint. */
   async #serve(request: DirectRequest, routed: Routed): Promise<HttpReply> {
     const { clock } = this.#context;
     const { route, rawQuery } = routed;
@@ -292,7 +292,8 @@ export class HttpApp {
   ): Promise<HttpReply> {
     const { agent, clock, closing } = this.#context;
     const streams = route.streams?.(arrived.method, rawQuery, arrived.header("accept")) === true;
-    // A stream has no end of its own, so a stopping agent would wait for it until its deadline.
+    // A streaming response never finishes by itself, so it would delay a shutdown until the
+    // deadline.
     const request = new ParsedRequest(
       arrived,
       { path, rest: path.slice(route.path.length), query, audit },
@@ -344,7 +345,9 @@ function inOrder(routes: readonly Route[]): Route[] {
   });
 }
 
-/** The wildcard of Hono's router does not match the end of a line, which a name may contain. */
+/**
+ * Replaces line breaks, which names may contain but the wildcard of Hono's router does not match.
+ */
 function routable(path: string): string {
   return path.replace(/[\n\r\u2028\u2029]/g, " ");
 }
@@ -360,7 +363,7 @@ function extraHeaders(config: AgentConfig): ExtraHeaders {
   return { page, api: [...page, ...translation, ...policy] };
 }
 
-/** Every route may refuse a request for these headers, whatever its target. */
+/** Whether the request has a header that can make any route reject it, whatever its target. */
 function hasUnusualHeader(request: DirectRequest): boolean {
   return (
     request.header("x-consul-namespace") !== undefined ||
@@ -388,8 +391,8 @@ function withSlash({ path, rawQuery }: { readonly path: string; readonly rawQuer
 }
 
 /**
- * Redirects a read as Consul does, and refuses a write. Consul answers that with 301, too. Clients
- * then either repeat the write on another name, or follow with a GET and report success.
+ * Redirects a read as Consul does, but rejects a write. Consul also redirects writes with 301;
+ * clients then either repeat the write under another name, or follow with a GET and report success.
  */
 function redirect(method: string, location: string): HttpReply {
   if (method !== "GET" && method !== "HEAD") return textReply(400, writeNotRedirected);

@@ -40,7 +40,7 @@ export function gzipIfAccepted(
   request: { header(name: string): string | undefined },
   compression: Compression | undefined,
 ): HttpReply | Promise<HttpReply> {
-  // `rendered` stays, because middleware asks for the plain reply and compresses it afterwards.
+  // Keep `rendered`, because middleware requests the plain response and compresses it afterwards.
   const plain = { status, headers, body, rendered };
   if (body.length === 0 || !acceptsGzip(request.header("accept-encoding"))) return plain;
   const zipped = { status, headers: [...headers, "Content-Encoding", "gzip"] };
@@ -67,7 +67,7 @@ async function* whole(body: Bytes): AsyncGenerator<Bytes> {
 
 /**
  * Compresses a shared body once, and keeps the result with it. Watchers that wake together share
- * the promise of a long one.
+ * one pending compression of a long body.
  */
 function gzipRendered(rendered: SharedBody, compression: Compression | undefined): Bytes | Promise<Bytes> {
   if (rendered.gzip !== undefined) return rendered.gzip;

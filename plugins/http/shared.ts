@@ -1,7 +1,7 @@
 /**
- * Replies that are rendered once and sent many times. All clients that ask the same question
- * between two changes get the same bytes. Only the index headers are checked for each reply,
- * because they also show how fresh the server is.
+ * Responses that are encoded once and sent many times. All clients that send the same query between
+ * two changes get the same bytes. Only the index headers are checked for each response, because
+ * they also show how fresh the server is.
  */
 
 import type { AgentApi } from "../../core/api/agent.ts";
@@ -36,12 +36,12 @@ export interface RenderedReply extends SharedBody, HeldResult {
 /** A reply from the store or from the cache. */
 type FoundBody = CachedResult<RenderedReply> | AgentCacheResult<RenderedReply>;
 
-/** A shared read whose result is a reply. It hides the kind of the query, and who answers it. */
+/** A shared read that produces an HTTP response. It hides the query's kind and the data source. */
 export interface SharedReplyRead {
   /** Returns the reply if it is ready. */
   now(token: string | undefined): FoundBody | undefined;
   read(blocking: BlockingOptions, token: string | undefined): Promise<FoundBody>;
-  /** Makes the reply to a read whose result `isTooLarge`. */
+  /** Creates a streaming response for a read whose result `isTooLarge`. */
   stream(found: FoundBody, request: Pick<HttpRequest, "header" | "cancel">, token: string | undefined): Promise<HttpReply>;
   onError(error: unknown): HttpReply;
   /** The metrics of its route, once app.ts has looked them up. */
@@ -53,7 +53,7 @@ export interface SharedReplyRead {
 interface SharedReplyOptions<Kind extends QueryKind> {
   readonly onError: SharedReplyRead["onError"];
   readonly isCached: boolean;
-  /** Encodes a list that is too large to be held. */
+  /** Encodes a list that is too large to buffer in memory. */
   readonly encode: StreamOptions<ResultItemOf<Kind>>["encode"];
 }
 
@@ -121,8 +121,8 @@ export function withoutIndexHeaders(found: RenderedReply): RenderedReply {
 }
 
 /**
- * So many bytes are copied between two pauses when a long body is put together. The system provides
- * the memory page by page when it is first written, which makes this cost 5 ms for each megabyte.
+ * How many bytes are copied between yields when a long body is concatenated. The OS allocates each
+ * page when it is first written, so copying costs 5 ms per megabyte.
  */
 const copiedBetweenPauses = 256 * 1024;
 
@@ -136,7 +136,7 @@ export function* renderListReply<Item>(
   return buildRenderedReply(200, yield* encodeJsonListInSteps(items, list, pretty), meta(), consistency);
 }
 
-/** Like {@link renderListReply}, but the result `isTooLarge` instead of having a large body. */
+/** Like {@link renderListReply}, but sets `isTooLarge` instead of building a large body. */
 export function* renderListReplyUnlessLarge<Item>(
   items: Iterable<Item | undefined>,
   meta: () => ReadMeta,
@@ -175,7 +175,7 @@ export type IncrementalRenderer<Item> = (
   consistency?: string,
 ) => Steps<RenderedReply>;
 
-/** Renders short answers with the same steps as long ones. */
+/** Derives both renderers from `renderLong`, so that short and long results use the same code. */
 export function shortAndLongRenderers<Item>(renderLong: IncrementalRenderer<Item>): {
   readonly renderLong: IncrementalRenderer<Item>;
   readonly render: (items: readonly Item[], meta: ReadMeta, pretty: boolean, consistency?: string) => RenderedReply;
@@ -195,7 +195,7 @@ export function* encodeJsonListInSteps<Item>(
   return yield* concatInTurns(yield* jsonArrayPieces(items, list, pretty));
 }
 
-/** Puts a long body together in turns. */
+/** Concatenates a long body, yielding between turns. */
 export function* concatInTurns(pieces: readonly Bytes[]): Generator<undefined, Bytes, undefined> {
   const body = new Uint8Array(pieces.reduce((length, piece) => length + piece.length, 0));
   let at = 0;
@@ -235,7 +235,7 @@ export const errorMetaHeaders: readonly string[] = [
   "0",
 ];
 
-/** The rendered body itself, with the current index headers. */
+/** Returns the cached response, without copying its body, with the current index headers. */
 export function replyWithCurrentIndex(found: FoundBody): SharedReply {
   const { rendered } = found;
   const headers = "isHit" in found ? withCurrentMeta(found).concat(cacheHeaders(found)) : withCurrentMeta(found);

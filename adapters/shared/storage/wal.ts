@@ -54,15 +54,14 @@ export interface SegmentHeader {
   readonly firstSequence: number;
   readonly salt: Bytes;
   /**
-   * How many bytes the disk was assumed to write as a whole when the segment was begun. A multiple
-   * of 32.
+   * The size of an atomic disk write, as assumed when the segment was created. A multiple of 32.
    */
   readonly sectorBytes: number;
 }
 
 export type DecodedSegmentHeader =
   | { readonly kind: "header"; readonly header: SegmentHeader }
-  /** The header is complete, but of another version. */
+  /** The header is intact, but has another format version. */
   | { readonly kind: "foreign"; readonly version: number }
   | { readonly kind: "damaged" };
 
@@ -173,8 +172,8 @@ interface RecordHeader {
 }
 
 /**
- * Examines the place where the record with this sequence fails its check. Returns what no torn
- * write can have left behind, or undefined if the record is only torn.
+ * Distinguishes corruption from a torn write, at a record that failed its checksum. Returns a
+ * description of damage that a torn write cannot explain, or undefined if the record is only torn.
  */
 function damageAt(bytes: Bytes, at: number, sequence: number, { salt, sectorBytes }: SegmentHeader): string | undefined {
   // Start at `at` and not behind it, because a write to a wrong place may have put a later record
@@ -219,8 +218,9 @@ function payloadAt(bytes: Bytes, at: number, { length, payloadCheck, mask }: Rec
 }
 
 /**
- * Makes copies that share memory, a few dozen at a time. Memory for a whole segment would be kept
- * as long as any entry of it. Separate memory for each copy costs more than reading the segment.
+ * Copies payloads into shared buffers, a few dozen to each. One buffer for a whole segment would be
+ * retained as long as any of its entries, and one buffer for each copy would cost more than reading
+ * the segment.
  */
 class Copies {
   readonly #sharedBytes: number;

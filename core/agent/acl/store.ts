@@ -1,18 +1,19 @@
 /**
- * ACL enforcement in front of a server's store. An agent without ACLs has none.
+ * ACL enforcement in front of a server's store. It is not used if ACLs are disabled.
  *
  *   secret ──resolver──► caller ──┬─ command ── commands.ts: allowed? ─────────────► store
  *                                 └─ query ──── queries.ts: allowed? ─┬─ sees all ─► store
  *                                                                     └─ view.ts ──► store
  *
  * Invariants
- * - An answer is delivered only if the caller's permissions are the same after it was made.
- * - Readers share an answer only if they see all of it, or have the same permissions. Others
+ * - A result is returned only if the caller's permissions are unchanged after computing it.
+ * - Readers share a result only if they see all of it, or have the same permissions. Others
  *   share the rows before their filters, and an encoded response if the filtered ones are equal.
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
- *   resolver.ts                 from a secret to a caller: catalog-, remote- and secondary-resolver.ts
+ * resolver.ts                 from a secret to a caller: catalog-, remote- and
+ * secondary-resolver.ts
  *   callers.ts, secret-map.ts   the callers that are already resolved
  *   caller-watches.ts           revocation while a request waits
  *   writes.ts                   the checks of commands
@@ -52,15 +53,20 @@ import { FilteredCatalogs, type FilteredCatalogsOptions } from "./view.ts";
 import { AclWrites, type AclWritesOptions } from "./writes.ts";
 
 const authorizedReadsMax = 16_384;
-/** A read with a longer key is checked each time. This also limits the memory. */
+/**
+ * Reads with a longer cache key are authorized every time, which also bounds the cache's memory.
+ */
 const keyLengthMax = 512;
 
-/** How often a command is decided, if its preconditions change each time before it is applied. */
+/**
+ * The maximum number of times that a command is authorized, if its preconditions keep changing
+ * before it is applied.
+ */
 const decisionsMax = 16;
 
 type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly result: QueryResults[Kind] };
 
-/** A server's own store, which asks for no token. */
+/** A server's underlying store, which does not check tokens. */
 export interface UnauthenticatedStore extends StoreApi, CatalogFreshness {
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: FilteredCatalog): Promise<Found<Kind>>;
   meta(index: LogIndex): ReadMeta;
@@ -71,15 +77,16 @@ export interface AclStoreOptions extends FilteredCatalogsOptions, Pick<AclWrites
   readonly resolver: Resolver;
 }
 
-/** A request without a token is anonymous. */
+/** Enforces ACLs on a store. A request without a token uses the anonymous token. */
 export class AclStore implements StoreApi {
   readonly #options: AclStoreOptions;
   readonly #store: UnauthenticatedStore;
   readonly #resolver: Resolver;
   readonly #views: FilteredCatalogs;
   /**
-   * The store's key for each shared read that was allowed, by the view's prefix and the read's key.
-   * That depends only on permissions and query, so the next such read needs no check.
+   * Caches authorized reads: maps the view's prefix and the read's key to the underlying store's
+   * key. Authorization depends only on the permissions and the query, so a repeated read skips the
+   * check.
    */
   readonly #authorizedReads: LruCache<string, string>;
   readonly #sharedResponses: SharedResponses;
@@ -124,7 +131,7 @@ export class AclStore implements StoreApi {
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.result, denied.meta) });
       const key = this.#views.of(caller).keyPrefix + request.key;
-      // A whole answer is shared with all who may see all of it.
+      // An unfiltered result is shared by all callers that may see all of it.
       if (request.key.length <= keyLengthMax) this.#authorizedReads.set(key, view === undefined ? request.key : key);
       const filteredRequest = view === undefined ? request : { ...this.#sharedResponses.around(request), key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(filteredRequest, blocking);
@@ -135,7 +142,8 @@ export class AclStore implements StoreApi {
   }
 
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
-    // The store answers only if its catalog has the consistency, which then holds for the token.
+    // A stale token lookup is safe here: the store returns a result only if its catalog meets the
+    // requested consistency, and the token was read from the same catalog.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
     const storeKey = caller && this.#authorizedReads.get(this.#views.of(caller).keyPrefix + key);
     return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
@@ -147,7 +155,7 @@ export class AclStore implements StoreApi {
     return this.#decideAndWrite(command, options, decisionsMax);
   }
 
-  /** Not `async`, because that would be a tenth of the cost of ACL enforcement. */
+  /** Not `async`, because the extra promises would be a tenth of the cost of ACL enforcement. */
   #decideAndWrite(command: Command, options: WriteOptions, decisionsLeft: number): Promise<CommandResult> {
     const isFirst = decisionsLeft === decisionsMax;
     let written: Promise<CommandResult>;
@@ -167,7 +175,7 @@ export class AclStore implements StoreApi {
     );
   }
 
-  /** Rejects as `write` would, but writes nothing. For commands that are collected first. */
+  /** Checks permissions as `write` would, without writing. For commands that are batched first. */
   async permit(command: Extract<Command, { readonly kind: "coordinates" }>, options: WriteOptions): Promise<void> {
     this.#writes.check(await this.#writer(options), command);
   }
@@ -178,8 +186,9 @@ export class AclStore implements StoreApi {
   }
 
   /**
-   * Makes an answer until the caller's permissions are the same before and after. The read brings
-   * the catalog up to date, so a follower need not ask the leader a second time for the token.
+   * Repeats a read until the caller's permissions are the same before and after it. The read brings
+   * the catalog up to date, so a follower does not need a second round trip to the leader for the
+   * token.
    */
   async #checked<Result>(
     query: Query,
@@ -190,7 +199,8 @@ export class AclStore implements StoreApi {
     const secret = secretOrAnonymous(token);
     const required = this.#permissionsOf(query);
     let caller = this.#resolver.resolveNow(secret, "stale");
-    // A denial reads nothing, so it must come from fresh permissions.
+    // A denied request performs no read that would refresh the catalog, so resolve the token again
+    // before denying it.
     if (caller === undefined || !mayQuery(caller.authorizer, required) || query.kind === "txnRead")
       caller = await this.#resolver.resolve(secret, cancel, consistency);
     for (let attempt = 0; attempt < reauthorizeAttemptsMax; attempt++) {
@@ -233,7 +243,7 @@ export class AclStore implements StoreApi {
     }
   }
 
-  /** A transaction reports denials in its answer. */
+  /** A transaction reports denials in its result, and does not reject. */
   #deniedTxn<Kind extends QueryKind>(caller: Caller, query: Query): Found<Kind> | undefined {
     if (query.kind !== "txnRead") return undefined;
     const result: QueryResults["txnRead"] = {
@@ -271,7 +281,10 @@ export class AclStore implements StoreApi {
   }
 }
 
-/** Readers with equal permissions share the error for a hidden row, so each gets its own denial. */
+/**
+ * Adds the caller's accessor ID to a denial. Readers with equal permissions share the error for a
+ * hidden row, but each denial must name its own token.
+ */
 function withAccessor(error: unknown, { accessor }: Caller, { rows: [resource] }: RequiredPermissions): unknown {
   if (!(error instanceof AgentError) || error.cause !== "hidden" || resource === undefined || resource === "secret") return error;
   return permissionDeniedError(accessor, { resource: resource === "jwt-provider" ? "mesh" : resource, action: "read" });

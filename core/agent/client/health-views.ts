@@ -69,7 +69,7 @@ export interface HealthViewsOptions extends Pick<StaleViewsOptions, "probe" | "g
   readonly config: () => Pick<AgentConfig, "acl" | "datacenter" | "dns" | "defaultQueryTime" | "maxQueryTime">;
   readonly calls: Pick<ServerCalls, "stream" | "avoid">;
   readonly call: <Reply>(call: Call<Reply>, options: ReadOptions) => Promise<Reply>;
-  /** Reads without a view. */
+  /** Sends a read to a server, bypassing the views. */
   readonly send: (request: Request, blocking: BlockingOptions) => Promise<CachedResult<object>>;
   /** False while views are turned off, or a server is known not to offer subscriptions. */
   readonly isEnabled: () => boolean;
@@ -86,13 +86,18 @@ const limitsDefault = { viewsMax: 2048, bytesMax: 256 * 1024 * 1024 };
  * own.
  */
 const encodedResponsesMax = 64;
-/** The limits for the encoded responses of all views: in all, and of those that were read once. */
+/**
+ * The limits for the encoded responses of all views: the total, and the number of those that were
+ * read only once.
+ */
 const allEncodedResponses = { sizeMax: 16_384, newEntriesMax: 64 };
 /** A list of up to this many instances is encoded in one turn. */
 const shortListMax = 128;
-/** A view ends after this time without readers, because its server must send it every change. */
+/**
+ * A view is closed after this time without readers, because its server must send it every change.
+ */
 const idleMax: Millis = 300_000;
-/** A view ends at one to two times this age, so that subscriptions move to servers that are new. */
+/** A view is closed at one to two times this age, so that subscriptions spread to new servers. */
 const ageMin: Millis = 1_800_000;
 const sweepInterval: Millis = 60_000;
 const snapshotTimeout: Millis = 60_000;
@@ -106,9 +111,9 @@ const unsupportedRetryAfter: Millis = 300_000;
 interface ViewGroup {
   readonly key: string;
   count: number;
-  /** The view that has changed last. The others are about to get the same instances. */
+  /** The most recently updated view. The others are about to receive the same instances. */
   latest: MaterializedView | undefined;
-  /** A view from which no permission hides anything. */
+  /** A view from which ACLs have filtered nothing. */
   complete: Entry | undefined;
 }
 
@@ -130,14 +135,17 @@ interface Entry {
 
 interface EncodedResponse {
   readonly entry: Entry;
-  /** The token and the key of its request. */
+  /** The cache key: the token and the request's key. */
   readonly key: string;
-  /** With the index of the view, so that a watcher's next response is not a second read. */
+  /**
+   * `key` plus the view's index, so that a watcher's next response does not count as a repeated
+   * read.
+   */
   readonly versionKey: string;
-  /** The memory that it has added to that of the views. */
+  /** The bytes that this response has added to the memory usage of the views. */
   bytes: number;
   readonly made: Promise<CachedResult<object>>;
-  /** Set when it is made, if its request has `keepsView`. */
+  /** The finished result, for synchronous reads. Set only if the request has `keepsView`. */
   now: CachedResult<object> | undefined;
 }
 
@@ -148,9 +156,11 @@ export class HealthViews {
   readonly #lru = new LruCache<string, Entry>(Number.POSITIVE_INFINITY, { onEvicted: (entry) => this.#end(entry, "cancelled") });
   readonly #bytesMax: number;
   readonly #groups = new Map<string, ViewGroup>();
-  /** By the token and the key of the request. They end with the next change of their view. */
+  /** The encoded responses by token and request key. Each is dropped when its view changes. */
   readonly #encodedResponses = new Map<string, EncodedResponse>();
-  /** Decides which of them stay until then. By `versionKey`. */
+  /**
+   * Decides which encoded responses stay cached until their view changes. Keyed by `versionKey`.
+   */
   readonly #admitted = new LruCache<string, EncodedResponse>(allEncodedResponses.sizeMax, {
     newEntriesMax: allEncodedResponses.newEntriesMax,
     onEvicted: (response) => this.#dropEncodedResponse(response),
@@ -161,7 +171,10 @@ export class HealthViews {
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndexReply>;
   readonly #turns: SharedTurns;
-  /** During an outage no view could be fetched again, and anyone can fill the other caches. */
+  /**
+   * Views are not evicted during an outage: they could not be fetched again, and any client could
+   * force an eviction by filling the other caches.
+   */
   readonly #memory = { bytes: 0, evict: (): boolean => !this.stale.isServing && (this.stale.evict() || this.#evict()) };
   /** The encoded responses whose memory a view has counted. Other views of its group skip them. */
   readonly #counted = new WeakSet<object>();
@@ -225,13 +238,13 @@ export class HealthViews {
     return this.#serve(entry, request as unknown as HealthRequest, blocking).finally(() => this.#release(entry));
   }
 
-  /** Ends the views that come from this server. Its connection may take long to time out. */
+  /** Closes the views fed by this server, without waiting for its connection to time out. */
   serverFailed(name: string): void {
     for (const entry of this.#entries.values()) if (entry.server === name) this.#end(entry, "cancelled");
     this.stale.suspect();
   }
 
-  /** Ends all views of a token that a server has denied, or whose permissions have changed. */
+  /** Closes all views of a token that a server has denied, or whose permissions have changed. */
   revoke(token: string): void {
     this.stale.revoke(token);
     for (const entry of this.#entries.values()) if (entry.token === token) this.#end(entry, "permissions-changed");
@@ -284,7 +297,7 @@ export class HealthViews {
   async #confirm(entry: Entry, options: ReadOptions, cancel: Cancel | undefined): Promise<ReadMeta | undefined> {
     const { clock, call } = this.#options;
     const { view } = entry;
-    // The index of a service without instances moves with other services.
+    // A service without instances has no index of its own; its index changes with other services.
     if (entry.ended.aborted || view.size === 0) return undefined;
     const before = view.index;
     const { consistency, token = "" } = options;

@@ -1,11 +1,12 @@
 /**
  * The catalog as a client agent sees it: through the servers.
  *
- *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────► ServerCalls ──► RpcClient
+ * HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────►
+ * ServerCalls ──► RpcClient
  *                                                       ├─ blocking reads ─► CoalescedWatches ──┤
  *                                                       └─ service health ─► HealthViews ────┘
  *
- * Apart from the views, the store keeps no answers. The servers decide on consistency and
+ * Apart from the views, the store caches no results. The servers decide on consistency and
  * datacenters.
  */
 import { isUnknownTokenError } from "../../acl/denial.ts";
@@ -63,8 +64,8 @@ export interface ClientStoreOptions extends Pick<HealthViewsOptions, "cacheBudge
 }
 
 /**
- * Longer than a server holds a request while there is no leader, and longer than a write needs to
- * enter the log.
+ * The RPC timeout. It exceeds both the time for which a server holds a request while there is no
+ * leader, and the time that a write may take to enter the log.
  */
 const callTimeout: Millis = 60_000;
 /** The timeout of a call that may block for `wait`. */
@@ -126,7 +127,9 @@ export class ClientStore implements StoreApi {
     return (await (request.servesStale ? this.views.stale.read(any, send) : send())) as CachedResult<Rendered>;
   }
 
-  /** Answers only reads with `keepsView` or `servesStale`. */
+  /**
+   * Returns a cached result synchronously, but only for reads with `keepsView` or `servesStale`.
+   */
   sharedNow<Rendered extends object>(key: string, consistency: Consistency, token?: string): CachedResult<Rendered> | undefined {
     return consistency === "stale" ? (this.views.now(key, token) as CachedResult<Rendered> | undefined) : undefined;
   }
@@ -136,7 +139,8 @@ export class ClientStore implements StoreApi {
     const calls = rpcCallsForCommand(command);
     if (calls.length === 0)
       throw new AgentError("not-supported", { message: `Only a server may propose this Raft command: ${command.kind}` });
-    // Only commands: a follower serves other calls itself, or repeats them at the next leader.
+    // Only commands prefer the leader. A follower serves other calls itself, or retries them at the
+    // next leader.
     const prefersLeader = this.#target(options).datacenter === this.#options.config().datacenter;
     let result: CommandResult = { kind: "done" };
     for (const call of calls) {
@@ -173,7 +177,10 @@ export class ClientStore implements StoreApi {
     this.#watches.stop(reason);
   }
 
-  /** Only equal secrets share a call, because only servers know their permissions. */
+  /**
+   * Reads are coalesced only if they have the same token, because only servers know its
+   * permissions.
+   */
   #readShared(original: SharedRead<QueryKind, object>, blocking: BlockingOptions): Promise<CachedResult<object>> {
     const request = { ...original, key: tokenScopedCacheKey(original.key, original.options.token) };
     if (original.servesStale)
@@ -230,7 +237,7 @@ export class ClientStore implements StoreApi {
     const args = {
       Datacenter: datacenter,
       ...encodeQueryOptions({ consistency: options.consistency, token, minIndex: blocking?.minIndex ?? 0, wait }, filter),
-      // Distances count from a node of the datacenter that is asked.
+      // Distances are measured from a node in the target datacenter.
       ...method.encode(query, datacenter),
     };
     const timeout = blockingCallTimeout(wait);
@@ -265,8 +272,8 @@ export class ClientStore implements StoreApi {
   }
 
   /**
-   * Resolves when everything that was written before is in the catalogs that answer later reads. A
-   * consistent read proves that, because a majority confirms it. This one needs no permission.
+   * Resolves when all earlier writes are visible to later reads. A consistent read guarantees that,
+   * because a majority confirms it. The query used here needs no ACL permission.
    */
   async #barrier(): Promise<CommandResult> {
     await this.#query<"nodeSessions">(

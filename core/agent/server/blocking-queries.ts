@@ -51,7 +51,10 @@ const wokenAtOnceMax = 128;
 /** The size of an encoded response that does not report its own. */
 const defaultResponseBytes = 1024;
 
-/** Not 0, because a caller that keeps its higher index would then ask without a pause. */
+/**
+ * The maximum wait of a query whose index is from a lost cluster. It is not 0, because a caller
+ * that keeps its higher index would then poll in a busy loop.
+ */
 const lostIndexWaitMax: Millis = 1000;
 
 export interface QueryCacheOptions {
@@ -82,7 +85,7 @@ interface Entry {
   readonly request: SharedRead<QueryKind, object>;
   readonly waiters: Set<Reader>;
   index: LogIndex;
-  /** True if there is an answer, and it is not an empty list. */
+  /** True if there is a result, and it is not an empty list. */
   found: boolean;
   isFiltered: boolean | undefined;
   watchTopics: readonly Topic[];
@@ -96,7 +99,7 @@ export class QueryCache {
   readonly #entries = new Map<string, Entry>();
   /** The entries with an encoded response. */
   readonly #rendered: LruCache<string, Entry>;
-  /** The negative ones among them, in the order of their creation. */
+  /** The entries with a negative response, in order of creation. */
   readonly #negative = new LruCache<string, Entry>(negativeMax, { onEvicted: (entry) => this.#evict(entry) });
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
@@ -145,8 +148,8 @@ export class QueryCache {
   }
 
   /**
-   * Answers at once. With `blocking`, answers when the index passes `minIndex`, when the wait ends,
-   * or when a snapshot replaces the state. Rejects with `rejected` (the query is invalid),
+   * Runs a query. With `blocking`, resolves when the index exceeds `minIndex`, when the wait times
+   * out, or when a snapshot replaces the state. Rejects with `rejected` (the query is invalid),
    * `cancelled`, `rate-limited` or `closed`.
    */
   read<Kind extends QueryKind, Rendered extends object>(
@@ -219,7 +222,7 @@ export class QueryCache {
     if (known !== undefined) known.follower = undefined;
   }
 
-  /** Returns true if an answer must be made, and takes long. */
+  /** Whether the result has to be computed, and is large enough to be computed in turns. */
   #takesLong(request: SharedRead<QueryKind, object>, minIndex: LogIndex): boolean {
     if (request.renderLong === undefined) return false;
     const known = this.#entries.get(request.key);
@@ -241,7 +244,7 @@ export class QueryCache {
     }
   }
 
-  /** Keeps a long answer like any other, unless it is out of date already. */
+  /** Caches a large result like any other, unless it is already out of date. */
   #keep(request: SharedRead<QueryKind, object>, made: RenderedResult): void {
     if (!made.current) return;
     const entry = this.#entries.get(request.key) ?? newEntry(request);
@@ -254,12 +257,12 @@ export class QueryCache {
       this.#store(entry, { meta: made.meta, rendered: made.rendered });
       return;
     }
-    // The answer is good enough for those who wait, but not for new readers.
+    // The result is fresh enough for the current waiters, but not for new readers.
     entry.follower?.close();
     entry.follower = undefined;
   }
 
-  /** Answers the waiters of a long answer. With `due`, any index will do. */
+  /** Serves the waiters of a large result. With `due`, they are served whatever its index is. */
   #handOver(entry: Entry, waiters: readonly Reader[], due: boolean): void {
     this.#discard(entry);
     for (const waiter of waiters) {
@@ -340,8 +343,8 @@ export class QueryCache {
       const result = this.#evaluate(entry);
       this.#respondToWaiters(entry, result, this.#waiters.wokenBy(entry, entry.index, abandoned));
     } catch (error) {
-      // The query or its encoding fails. Only its own waiters get the error, and everybody else
-      // goes on.
+      // The query or its encoding has failed. Reject only its own waiters, and continue with the
+      // rest.
       this.#waiters.rejectAll(entry, error);
       this.#drop(entry);
     }
@@ -361,7 +364,7 @@ export class QueryCache {
     if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), cached));
   }
 
-  /** Returns the encoded response, and makes it if there is none. */
+  /** Returns the encoded response, and creates it if there is none. */
   #cachedResult(entry: Entry, result: { readonly value: unknown } | undefined): CachedResult<object> {
     this.#rendered.get(entry.request.key);
     if (entry.cached !== undefined) return this.#withMeta(entry, entry.cached);
@@ -413,9 +416,10 @@ export class QueryCache {
   }
 
   /**
-   * Call this when a new cluster has begun with a snapshot. Agents return with indexes of the lost
-   * cluster, and would keep its state for their whole wait. So until the monotonic time `deadline`,
-   * a query that is ahead of its answer returns soon, with the lower index.
+   * Call this when a new cluster was started from a snapshot. Agents reconnect with indexes from
+   * the lost cluster, and would keep its state until their blocking queries time out. So until the
+   * monotonic time `deadline`, a query whose index is above that of its result returns early, with
+   * the lower index.
    */
   expectLostIndexes(deadline: Millis): void {
     this.#lostIndexesDeadline = deadline;
@@ -466,7 +470,7 @@ export class QueryCache {
 
 function newEntry(request: SharedRead<QueryKind, object>): Entry {
   return {
-    // The entry outlives the token and the connection of its first reader.
+    // Drop the first reader's token and connection, because the entry outlives them.
     request: { ...request, options: { consistency: request.options.consistency } },
     waiters: new Set(),
     index: 0,

@@ -11,7 +11,7 @@
  * write is only sent again if it was certainly not carried out. That includes one that the leader's
  * `request_limits` have refused, which is repeated with backoff for the same time.
  *
- * If a leader hangs or is cut off, its answers never come, and all readers here would wait for
+ * If a leader hangs or is cut off, its responses never arrive, and all readers here would wait for
  * them. When it no longer leads, idempotent requests fail with `no-leader` at once, and go to its
  * successor. So does a write, as soon as the successor's log shows that the old leader appended
  * nothing after the write was sent. Otherwise its outcome is unknown, and the old leader may still
@@ -31,14 +31,19 @@ import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */
 export const heldMax = 10_000;
-/** Writes that wait for the leader's rate limit leave room for requests during an election. */
+/**
+ * Rate-limited writes may use only half of the slots, to leave room for requests in an election.
+ */
 const heldForRateLimitMax = heldMax / 2;
 /** The delay between attempts to reach a leader that is known. */
 const againAfter: Millis = 50;
 /** The prefix for errors from another server (Consul 1.8). */
 export const forwardedErrorPrefix = "rpc error making call: ";
 
-/** How a waiting request ends when its client is gone: at once, or soon (delayed-cancel.ts). */
+/**
+ * Whether a waiting request is cancelled as soon as its client disconnects, or after a short delay
+ * (delayed-cancel.ts).
+ */
 export interface CancelMode {
   readonly cancel: Cancel | undefined;
   readonly at: "once" | "soon";
@@ -58,7 +63,7 @@ export interface LeaderForwarderOptions {
   readonly clock: Clock;
   readonly currentConfig: () => AgentConfig;
   readonly refusals?: Pick<RefusalLog, "log">;
-  /** Returns the failed connection that keeps this server from the leader, if there is one. */
+  /** Describes the connection failure that keeps this server from reaching the leader, if any. */
   readonly isolationReason?: (() => string | undefined) | undefined;
   readonly raft: Pick<RaftNode, "leader" | "isLeader" | "isSoleVoter" | "writeFailure" | "isSuperseded">;
 }
@@ -68,19 +73,19 @@ interface Held {
   readonly refuse: () => void;
 }
 
-/** A request that was sent to a leader and has no answer yet. */
+/** A request that was sent to a leader and has no response yet. */
 interface Pending {
   readonly leader: NodeId;
   readonly repeatable: boolean;
   readonly position: WritePosition | undefined;
   readonly fail: (error: unknown) => void;
-  /** Runs while another server leads. */
+  /** Fails the request when it fires. Set while a server other than `leader` is the leader. */
   timer: Timer | undefined;
 }
 
 export class LeaderForwarder {
   readonly #options: LeaderForwarderOptions;
-  /** The transport limits how many there are. */
+  /** The requests in flight. The transport bounds their number. */
   readonly #pending = new Set<Pending>();
   readonly #held = new Set<Held>();
   #stopped = false;
@@ -121,14 +126,16 @@ export class LeaderForwarder {
       }
       // A single server that cannot write has no election to wait for.
       if (clock.monotonic() >= deadline || (raft.writeFailure !== undefined && raft.isSoleVoter())) throw this.noLeaderError();
-      // A successor may have been announced during the request, and is not announced again.
+      // Retry after a delay if a leader is known: it may have been announced during the request,
+      // and will not be announced again.
       await this.#hold(deadline, raft.leader() === undefined ? undefined : againAfter, cancel);
     }
   }
 
   /**
-   * Asks with `send`, which must settle some day. `repeatable` means that it is idempotent. A write
-   * with a `position` is known to enter the log only there.
+   * Sends a request to the leader with `send`, which must eventually settle. `repeatable` means
+   * that the request is idempotent. A write with a `position` can enter the log only at that
+   * position.
    */
   sendToLeader<Result>(
     leader: NodeId,
@@ -151,7 +158,9 @@ export class LeaderForwarder {
     });
   }
 
-  /** Called when another server leads, or none, and when this one cannot write. */
+  /**
+   * Called when the leader changes or is lost, and when this server can no longer write to disk.
+   */
   onLeader(): void {
     const { clock, currentConfig, raft } = this.#options;
     const leader = raft.leader();
@@ -188,15 +197,16 @@ export class LeaderForwarder {
   }
 
   /**
-   * Undefined unless the cluster may well have a leader, but this server cannot connect to it. The
-   * prefix tells client agents that the request was not carried out, so they try another server.
+   * Returns an error if the cluster probably has a leader but this server cannot connect to it. The
+   * message's prefix tells client agents that the request was not executed, so they try another
+   * server.
    */
   isolationError(): AgentError | undefined {
     const reason = this.#options.isolationReason?.();
     return reason === undefined ? undefined : new AgentError("no-leader", { message: dialPrefix + reason });
   }
 
-  /** Clients of Consul recognize the error by its first words. */
+  /** Creates the no-leader error. Consul's clients recognize it by the start of its message. */
   noLeaderError(): AgentError {
     const isolation = this.isolationError();
     if (isolation !== undefined) return isolation;
@@ -248,7 +258,7 @@ export class LeaderForwarder {
   }
 }
 
-/** Returns true if the request was certainly not carried out, or may happen twice. */
+/** Whether a retry is safe: the request was certainly not executed, or it is idempotent. */
 export function mayTryAgain(
   error: unknown,
   { here, repeatable }: { readonly here: boolean; readonly repeatable: boolean },

@@ -23,22 +23,21 @@ import type { WarningSink } from "../../warnings/warnings.ts";
 
 type OperationType = "read" | "write";
 
-/** As in Consul, a burst may use up the requests of this many seconds. */
+/** As in Consul, the burst size is this many seconds' worth of requests. */
 const burstSeconds = 10;
 /** The source of the agent's own requests, and of those whose caller's address is not known. */
 const localSource = "local";
 
-/** Operators and other servers need these most when a server is overloaded. */
+/** Methods exempt from the limits: operators and other servers need them most under overload. */
 const exemptMethod = /^(Status\.|Operator\.(?!Usage$)|SnapshotSchedule\.(?!Status$))/;
 
 /**
- * The two calls of a session's renewal have the same rates, but buckets of their own. Otherwise a
- * surge of other requests, even of those that ACLs deny, would end sessions and release their
- * locks.
+ * The two calls that renew a session have the same rates, but separate buckets. Otherwise a surge
+ * of other requests, even ones that ACLs deny, would make sessions expire and release their locks.
  */
 const renewalMethods: ReadonlySet<string> = new Set(["Session.Get", "Session.Renew"]);
 
-/** Consul's writes, then ours. As in Consul, every other method counts as a read. */
+/** The write methods of Consul, then those of Proconsul. All other methods count as reads. */
 const writeMethods: ReadonlySet<string> = new Set(
   `ACL.AuthMethodDelete ACL.AuthMethodSet ACL.BindingRuleDelete ACL.BindingRuleSet ACL.Login ACL.Logout ACL.PolicyDelete
    ACL.PolicySet ACL.RoleDelete ACL.RoleSet ACL.TokenDelete ACL.TokenSet AutoEncrypt.Sign Catalog.Deregister Catalog.Register
@@ -47,7 +46,7 @@ const writeMethods: ReadonlySet<string> = new Set(
    Invite.Create Invite.Redeem Invite.Revoke KVS.HistorySet Repair.CarryOut`.split(/\s+/),
 );
 
-/** The commands of operators' requests, and those with which a server waits for the log. */
+/** Commands exempt from the limits: operator requests, and the barriers that servers wait on. */
 const exemptCommands: ReadonlySet<Command["kind"]> = new Set([
   "autopilot",
   "barrier",
@@ -57,7 +56,7 @@ const exemptCommands: ReadonlySet<Command["kind"]> = new Set([
   "restoreDiscard",
 ]);
 
-/** For logs and metrics. Other commands appear there under their own kind. */
+/** The RPC method name to report for a command in logs and metrics. Default: the command's kind. */
 const methodsOfCommands: Readonly<Partial<Record<Command["kind"], string>>> = {
   configEntryDelete: "ConfigEntry.Delete",
   configEntryPut: "ConfigEntry.Apply",
@@ -90,7 +89,7 @@ export interface RequestLimiterOptions {
   readonly logger: Logger;
   readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
-  /** A reload may change them. */
+  /** Returns the current limits, which a reload may change. */
   readonly limits: () => AgentConfig["limits"]["requestLimits"];
   readonly isLeader: () => boolean;
 }

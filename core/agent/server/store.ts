@@ -58,13 +58,13 @@ import type { RequestLimiter } from "./request-limiter.ts";
 /** How long a write may take to enter the log, as in Consul 1.8. */
 const writeTimeout: Millis = 30_000;
 
-/** Consul shows this value if there never was a leader. */
+/** The last-contact time that Consul reports if there has never been a leader. */
 const lastContactMax: Millis = 9_223_372_036_854;
 
-/** The memory that an item of a collected answer counts for. */
+/** The estimated memory of one item of a collected result, in bytes. */
 const itemBytes = 500;
 
-/** A long answer as the store keeps it for further readers. */
+/** A large result, in the form in which it is cached for other readers. */
 interface Collected<Kind extends QueryKind> {
   readonly result: QueryResults[Kind];
   readonly bytes: number;
@@ -86,7 +86,7 @@ export interface ServerStoreOptions {
   readonly requests: Pick<PeerRequests, "send">;
   readonly refusals?: Pick<RefusalLog, "log">;
   readonly isolationReason?: LeaderForwarderOptions["isolationReason"];
-  /** Counts what followers forward. All other requests were counted before they got here. */
+  /** Limits the requests that followers forward. All others were counted before they got here. */
   readonly requestLimiter?: Pick<RequestLimiter, "admitCommand" | "admitMethod">;
 }
 
@@ -113,12 +113,14 @@ export class ServerStore implements StoreApi {
     });
   }
 
-  /** Prerequisites write through this store, so they arrive after the constructor. */
+  /** Sets the query prerequisites. They write through this store, so they are created after it. */
   dependOn(prerequisites: readonly QueryPrerequisite[]): void {
     this.#prerequisites = prerequisites;
   }
 
-  /** With a `reason`, no restore begins here, whichever interface it comes through. */
+  /**
+   * While `reason` is set, rejects every snapshot restore on this server, through any interface.
+   */
   refuseRestores(reason: string | undefined): void {
     this.#restoreRejectReason = reason;
   }
@@ -127,7 +129,7 @@ export class ServerStore implements StoreApi {
     return this.#options.clock.wall();
   }
 
-  /** Returns the current metadata for an answer of this index. */
+  /** Returns the current metadata for a result with this index. */
   meta(index: LogIndex): ReadMeta {
     const lastContact = Math.min(Math.floor(this.#options.lag.lastContact()), lastContactMax);
     return { index, knownLeader: this.hasLeader(), lastContact };
@@ -156,7 +158,7 @@ export class ServerStore implements StoreApi {
     return { meta: this.#metaFor(consistency, { index, isFiltered }), result };
   }
 
-  /** Collects the items of a long answer in turns. */
+  /** Collects the items of a large result in turns. */
   async #readLong<Kind extends QueryKind>(
     query: QueryOf<Kind>,
     consistency: Consistency,
@@ -270,8 +272,9 @@ export class ServerStore implements StoreApi {
   }
 
   /**
-   * Like {@link write}, but rejects with `no-leader` instead of passing the command on. A leader's
-   * decision must not reach its successor, which may have decided otherwise by then.
+   * Like {@link write}, but rejects with `no-leader` instead of forwarding the command. A decision
+   * made by one leader must not be forwarded to its successor, which may have decided differently
+   * by then.
    */
   async writeAsLeader(command: Command): Promise<CommandResult> {
     requireWritable(this.#options.currentConfig());
@@ -301,14 +304,17 @@ export class ServerStore implements StoreApi {
     return value;
   }
 
-  /** Answers a request of a follower. Rejects with `no-leader` if this server does not lead. */
+  /**
+   * Handles a request from a follower. Rejects with `no-leader` if this server is not the leader.
+   */
   async serve(request: ServedRequest, from: NodeId): Promise<unknown> {
     if (!this.#options.raft.isLeader()) throw noLeader();
     switch (request.kind) {
       case "writePiece":
         return toWireResult(await this.#receiver.take(from, request));
       case "write":
-        // Its sender may have given up on the earlier term, and have sent it to another leader.
+        // Reject a write from an earlier term: its sender may already have resent it to another
+        // leader.
         if (request.term !== undefined && request.term !== this.#options.raft.term) throw noLeader();
         return toWireResult(await this.#proposeStamped(request.command, from));
       case "readIndex":
@@ -321,7 +327,7 @@ export class ServerStore implements StoreApi {
     }
   }
 
-  /** Called when another server leads, or none. */
+  /** Called when the leader changes, or is lost. */
   onLeader(): void {
     this.#forwarder.onLeader();
     this.#readBarrier.onLeader();
@@ -340,15 +346,16 @@ export class ServerStore implements StoreApi {
   }
 
   /**
-   * Puts this leader's time into a command that came from another server or has waited. So the
-   * times in records come from a single clock.
+   * Stamps a forwarded or delayed command with this leader's current time, and proposes it. The
+   * timestamps in records then come from a single clock.
    */
   #proposeStamped(data: Bytes, follower?: NodeId): Promise<unknown> {
     const command = tryDecodeZeroCopy(data)?.value as Command | null | undefined;
     if (typeof command?.kind !== "string") throw badRequest("malformed command from another server");
 
     if ("now" in command) Object.assign(command, { now: this.now() });
-    // The sender's bytes are never proposed, because an earlier release has not validated them.
+    // Re-encode the command instead of proposing the sender's bytes, because older releases do not
+    // validate them.
     const validated = encodeCommand(command);
     if (follower !== undefined) this.#options.requestLimiter?.admitCommand(command.kind, follower);
     return this.#propose(command, validated);
@@ -366,10 +373,10 @@ export class ServerStore implements StoreApi {
   }
 
   /**
-   * Renews a session if this server certainly leads. A leader that was replaced and does not know
-   * it must not promise that a session goes on. So a leader without a lease asks a majority first.
-   * It may have none for the rest of its term, after an attempt to transfer leadership that
-   * failed.
+   * Renews a session, but only if this server is certain to be the leader. A deposed leader that
+   * has not noticed yet must not promise that a session stays valid. So a leader without a lease
+   * first confirms its leadership with a majority. After a failed leadership transfer, it may have
+   * no lease for the rest of its term.
    */
   async #renewHere(id: string): Promise<boolean> {
     const { sessions, raft, clock, metrics, isNew } = this.#options;
@@ -386,8 +393,7 @@ export class ServerStore implements StoreApi {
   }
 
   /**
-   * Returns the metadata of an answer. An answer that the leader has confirmed is as fresh as the
-   * leader's own.
+   * Returns a result's metadata. A result that the leader confirmed is as fresh as the leader's.
    */
   #metaFor(consistency: Consistency, { index, isFiltered }: { index: LogIndex; isFiltered?: boolean | undefined }): ReadMeta {
     return withFilteredFlag(
@@ -410,7 +416,7 @@ interface SharingOptions
   readonly config: AgentConfig;
 }
 
-/** Makes the `queryCache` of {@link ServerStoreOptions}. */
+/** Creates the `queryCache` of {@link ServerStoreOptions}. */
 export function createQueryCache({ metrics, config, random, ...options }: SharingOptions): QueryCache {
   return new QueryCache({
     ...options,

@@ -117,8 +117,8 @@ export function deleteKeyCas(tables: Tables, index: LogIndex, key: string, expec
 }
 
 /**
- * Adds a tombstone. Listings with a longer prefix report its index, too, even if they have lost no
- * key. Touching the topic makes them stale without waking anybody.
+ * Adds a tombstone. Listings with a longer prefix also report its index, even if none of their keys
+ * was deleted. Touching the topic invalidates their cached results without waking blocking queries.
  */
 function addTombstone(tables: Tables, key: string, index: LogIndex): void {
   tables.kv.addTombstone(key, index);
@@ -136,7 +136,9 @@ export function deleteTree(tables: Tables, index: LogIndex, prefix: string): voi
   tables.treeDeleted(prefix, deleted, index);
 }
 
-/** Notes each key of a tree that is about to be deleted, as long as the command has room. */
+/**
+ * Records a change for each key of a tree that is about to be deleted, within the command's budget.
+ */
 function noteTree(tables: Tables, prefix: string): void {
   const room = tables.treeReadBudget;
   if (tables.kv.exceeds(prefix, room)) {
@@ -153,7 +155,7 @@ function noteTree(tables: Tables, prefix: string): void {
   tables.treeReadBudget = { rows, bytes };
 }
 
-/** Finds a session by its ID, however that is spelled. An ID that is no UUID finds none. */
+/** Finds a session by its ID, ignoring case. Returns undefined if the ID is not a UUID. */
 export function findSession(tables: Tables, id: string): SessionRecord | undefined {
   if (validateLookupId(id) !== undefined) return undefined;
   return tables.sessions.get(idKey(id));
@@ -194,7 +196,8 @@ function store(
     time: tables.now,
   });
   tables.kv.put(record, before);
-  // A large value is kept without a copy. So it must be the table's, and not a part of the log.
+  // The change log keeps a large value without copying it, so pass the table's copy and not a slice
+  // of the Raft log entry.
   tables.note({ kind: "key", before, after: hasOwnSlab(write.value.length) ? tables.kv.get(write.key) : record });
   tables.keyChanged(write.key, index);
   return record;

@@ -42,7 +42,7 @@ export function serviceInstances(
     index,
     result: instancesOf(tables, found.rows, query, resultFilter),
     watchTopics: [...found.awaited, ...found.names.map(topics.instances)],
-    // Checks raise the index of a service, but do not show in this answer.
+    // Checks raise the index of a service, but are not part of this result.
     invalidationTopics: [...found.names.map(topics.service), ...invalidationTopics, ...nearSortInvalidationTopics(query.near)],
   };
 }
@@ -66,14 +66,14 @@ export function checkServiceNodes(
 export interface InstanceLookup {
   one(node: string, id: string): CheckServiceNode | undefined;
   onNode(node: string): readonly ServiceRecord[];
-  /** The rows from which `checkServiceNodes` makes its answer, and the index of that answer. */
+  /** The rows from which `checkServiceNodes` builds its result, and the index of that result. */
   of(selection: ServiceSelection): { readonly rows: readonly ServiceRecord[]; readonly index: LogIndex };
-  /** That index alone. Outside the mesh, this does not look at the instances. */
+  /** Returns only the index of `of`. Except for mesh queries, it does not read the instances. */
   indexOf(selection: ServiceSelection): LogIndex;
   terminatingGateways(service: string): GatewaysOfService;
 }
 
-/** A restore replaces the tables, hence the function. */
+/** `tables` is a function, because a restore replaces the tables. */
 export function instanceLookup(tables: () => Tables): InstanceLookup {
   return {
     one(node, id) {
@@ -216,7 +216,8 @@ function find(tables: Tables, { service, through }: ServiceSelection, resultFilt
   const gateways = gatewaysOf(tables, service, gatewayKindOf[through]);
   if (resultFilter?.visibility.shows("service", service) === true) resultFilter.indexMin = tables.maxIndex(...gateways.indexed);
   const ofGateways = gateways.entries.flatMap((row) => {
-    // Hidden instances are dropped later. The entry counts, because it shapes the answer.
+    // Hidden instances are dropped later. The config entry is reported to the filter here, because
+    // it affects the result.
     resultFilter?.configEntry(row);
     return tables.services.by("name", caseInsensitiveKey(row.entry.Name));
   });
@@ -265,8 +266,9 @@ function namesOf(rows: readonly ServiceRecord[]): string[] {
 }
 
 /**
- * Makes instances of the rows that have the query's tags. Leaves hidden ones for
- * `filterAndSortRows` to drop. Whether it drops any must not depend on their tags.
+ * Builds instances from the rows that have the query's tags. Hidden rows are kept whatever their
+ * tags, for `filterAndSortRows` to drop, so that the "filtered" flag reveals nothing about those
+ * tags.
  */
 function* tagged<Instance extends ServiceInstance>(
   tables: Tables,

@@ -40,10 +40,10 @@ export const topics = {
   /** The config entries of all kinds that have this name. It has no index. */
   entriesOf: (name: string): Topic => `entries:${foldCase(name)}`,
   intentions: "intentions",
-  /** Has no index. */
+  /** The intentions with this destination. This topic has no index. */
   intentionsTo: (name: string): Topic => `intentions:${foldCase(name)}`,
   acl: (table: AclTable): Topic => `acl:${table}`,
-  /** Its index is the reset index of the ACLs' bootstrap. */
+  /** This topic's index is the reset index for ACL bootstrapping. */
   aclBootstrap: "acl-bootstrap",
   /** Tombstones were added or reaped. */
   historyRules: "kv-history",
@@ -52,14 +52,14 @@ export const topics = {
   extinctions: "extinctions",
   /** Changes when a node is removed. */
   nodeExtinctions: "node-extinctions",
-  /** Its index is that of the last restore of an operator's snapshot. */
+  /** This topic's index is that of the last snapshot restore by an operator. */
   restore: "restore",
   /** Changes with every command. */
   applied: "applied",
-  /** The log of changes has a new one of this kind, or has reached a milestone (change-log.ts). */
+  /** The change log has a new change of this kind, or has reached a milestone (change-log.ts). */
   changes: (kind: string): Topic => `changes:${kind}`,
   milestone: (kind: string): Topic => `milestone:${kind}`,
-  /** It has a new change that the filter of this node or service may match. */
+  /** The change log has a new change that may match a filter for this node or service. */
   changesOfNode: (name: string): Topic => `changes:node:${foldCase(name)}`,
   changesOfService: (name: string): Topic => `changes:service:${foldCase(name)}`,
   node: (name: string): Topic => `node:${foldCase(name)}`,
@@ -98,7 +98,7 @@ export interface DeletedKeys {
 interface TopicState {
   readonly name: string;
   readonly home: Map<string, TopicState>;
-  /** When the topic was last touched, on a counter of this class. */
+  /** The value of the `Watches` counter when the topic was last touched. */
   stamp: number;
   /** Number of watchers and followers that name this topic. */
   holders: number;
@@ -119,7 +119,10 @@ export class Watches {
   readonly #named = new Map<string, TopicState>();
   readonly #keys = new Map<string, TopicState>();
   readonly #prefixes = new Map<string, TopicState>();
-  /** For each length, the number of watched prefixes that have it; and these lengths, ascending. */
+  /**
+   * The number of watched prefixes of each length. `#lengths` lists those lengths in ascending
+   * order.
+   */
   readonly #prefixLengths = new Map<number, number>();
   #lengths: readonly number[] = [];
   readonly #watchers = new Set<Watcher>();
@@ -157,8 +160,8 @@ export class Watches {
   }
 
   /**
-   * Makes a follower, which can tell later whether one of `names` was touched since now. It costs
-   * writes nothing. It must be closed.
+   * Creates a follower, which can be polled for whether any of `names` has been touched since this
+   * call. It adds no work to writes. The caller must close it.
    */
   follow(names: readonly Topic[]): Subscription {
     return new Subscription(
@@ -287,7 +290,7 @@ export class Subscription {
     this.#release = release;
   }
 
-  /** True when a topic was touched since the follower was made. */
+  /** True when a topic was touched since the follower was created. */
   get changed(): boolean {
     for (const topic of this.#followed) if (topic.stamp > this.#since) return true;
     return false;

@@ -55,7 +55,7 @@ function get(context: ApiContext, request: HttpRequest, parameters: ReadParamete
   });
 }
 
-/** All versions of a key that are kept, or the one that `version` names. */
+/** Serves all retained versions of a key, or the one selected by `version`. */
 function history(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { query } = request;
   refuseConflicts(query, [query.has("version") ? "version" : "history", "keys", "recurse"]);
@@ -107,7 +107,7 @@ function keys(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     parameters,
     ...kvRead,
     render(found, meta, pretty) {
-      // The root is never answered with 404.
+      // Listing the root never returns 404, even if there are no keys.
       if (found.length === 0 && prefix !== "") return buildRenderedReply(404, emptyBytes, meta, undefined, []);
       return buildRenderedReply(200, jsonBody(jsonStrings(found), pretty), meta, undefined);
     },
@@ -171,7 +171,9 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   return applyKv(context, request, { op: "delete", key });
 }
 
-/** Answers whether the operation took effect. Only operations with a condition can fail to. */
+/**
+ * Applies an operation, and responds with whether it took effect. Only conditional ones may not.
+ */
 async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
   const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, parseWriteOptions(request, agent));
   if (result.kind === "rejected") throw new AgentError("rejected", { message: result.message });

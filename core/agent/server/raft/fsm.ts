@@ -23,13 +23,16 @@ import type { LogIndex } from "../../../types/ids.ts";
 import { entryIdOf, failedEntryError } from "./failed-entry.ts";
 import type { RequestAndApplyMetrics } from "./store-metrics.ts";
 
-/** How much of a snapshot is written or read in one turn. It takes some milliseconds. */
+/** How many bytes of a snapshot are written or read in one turn, which takes a few milliseconds. */
 const bytesBetween = 256 * 1024;
 
-/** Validates and encodes a command. Every proposal is made of such bytes. Throws `bad-request`. */
+/**
+ * Validates and encodes a command. Every Raft proposal goes through this function. Throws
+ * `bad-request`.
+ */
 export function encodeCommand(command: Command): Bytes {
   requireValidCommand(command);
-  // The log keeps these bytes. As a view, they would keep a whole buffer of other messages alive.
+  // Copy the bytes, because the log retains them, and a view would retain the whole scratch buffer.
   return encodeToScratch(command, commandDepthMax).slice();
 }
 
@@ -40,7 +43,7 @@ export function decodeCommand(bytes: Bytes): Command {
   return decodeZeroCopy(bytes) as Command;
 }
 
-/** A restore postpones snapshots only until the other entries of the log take this much. */
+/** A restore stops postponing snapshots once the log's other entries reach this size. */
 const writtenDuringRestoreBytesMax = 8 * 1024 * 1024;
 
 export interface StateMachineOptions {
@@ -64,7 +67,7 @@ export class StateMachine implements SnapshottableFsm {
   readonly #listeners: AppliedListener[] = [];
   #sweeping = false;
   #waking = false;
-  /** By how much the last snapshot was larger than the catalog's estimate of it. */
+  /** The last snapshot's actual size minus the catalog's estimate of it, in bytes. */
   #estimateError = 0;
 
   constructor({ catalog, clock, metrics, skippedEntries = [], onSkipped }: StateMachineOptions) {
@@ -81,8 +84,9 @@ export class StateMachine implements SnapshottableFsm {
   }
 
   /**
-   * One result per entry; undefined for entries that hold no whole command. Nobody waits for the
-   * results of entries below `awaitedFrom`. Throws if an entry cannot be applied.
+   * Applies committed entries, and returns one result for each: undefined if the entry is not a
+   * complete command. The results of entries below `awaitedFrom` are not used. Throws if an entry
+   * cannot be applied.
    */
   apply(committed: readonly LogEntry[], awaitedFrom: LogIndex): readonly unknown[] {
     let begun = this.#clock.monotonic();
@@ -129,7 +133,9 @@ export class StateMachine implements SnapshottableFsm {
     if (this.#waking) runSoon(this.#clock, () => this.#wake());
   }
 
-  /** Frees the memory of deleted keys in short turns, because perhaps no further command comes. */
+  /**
+   * Frees the memory of deleted keys in short turns, without relying on later commands to do so.
+   */
   #sweep(): void {
     if (this.#sweeping || !this.catalog.sweep()) return;
     this.#sweeping = true;
