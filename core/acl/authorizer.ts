@@ -28,7 +28,9 @@ export function normalizeResourceName(resource: Resource, name: string): string 
   return caseless.has(resource) ? foldCase(name) : name;
 }
 
-/** Only keys have "list", and "write-prefix": to write every key that begins with the name. */
+/**
+ * "list" and "write-prefix" apply only to keys. The latter means writing every key with a prefix.
+ */
 export type Action = "read" | "list" | "write" | "write-prefix";
 
 /** An action that ACLs may allow, such as `{ resource: "key", action: "read", name: "a/b" }`. */

@@ -18,9 +18,9 @@ import type { CachedResult, SharedRead, StoreApi, StreamOptions } from "./store.
 
 /** The rendered result of a shared read, if it is a list that may be large. */
 export interface HeldResult {
-  /** The memory that this takes. The store limits the sum. */
+  /** The memory that this result uses, in bytes. The store limits the total. */
   readonly bytes: number;
-  /** The list is missing, and each reader must get it by {@link readAsStream}. */
+  /** Set if the list was too large to keep. Each reader must fetch it with {@link readAsStream}. */
   readonly isTooLarge?: boolean;
 }
 
@@ -40,7 +40,7 @@ export function readAsStream<Kind extends QueryKind, Rendered extends object>(
 
 /**
  * Returns the result of `encode`, or undefined if the pieces that it adds to `out` become too large
- * to be held. Takes all items in either case, because the index is known only after the last.
+ * to be held. Consumes all items in either case, because the index is known only after the last.
  */
 export function* encodeUnlessLarge<Item, Result>(
   items: Iterable<Item | undefined>,
@@ -60,7 +60,7 @@ export function* encodeUnlessLarge<Item, Result>(
   return bytes > heldResponseBytesMax ? undefined : result;
 }
 
-/** Encodes items in turns, and only as fast as the pieces are taken. */
+/** Encodes items in turns, and only as fast as the consumer reads the chunks. */
 export async function* encodeAsRead<Item>(
   clock: Clock,
   batches: Iterable<Iterable<Item | undefined>> | AsyncIterable<Iterable<Item | undefined>>,

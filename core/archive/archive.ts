@@ -46,7 +46,7 @@ import { writeState } from "./write-state.ts";
 const savesMax = 3;
 /** An upload is kept in blocks of this size, whatever pieces it arrives in. */
 const uploadBlockBytes = 1024 * 1024;
-/** Reading so much of an archive leaves a few MiB of garbage. */
+/** Progress is reported after this many bytes of an archive, which create a few MiB of garbage. */
 const progressBytes = 256 * 1024;
 
 /**
@@ -58,7 +58,7 @@ const nothingToSave =
 export interface ArchiverOptions {
   readonly catalog: Catalog;
   readonly store: Pick<StoreApi, "read" | "write"> & {
-    /** The metadata of an answer that reflects the state at `index`. */
+    /** Returns the metadata for a result that reflects the state at `index`. */
     meta(index: LogIndex): ReadMeta;
   };
   readonly raft: { readonly term: Term; readonly appliedIndex: LogIndex; servers(): readonly RaftServer[] };
@@ -160,8 +160,9 @@ export class Archiver {
       if (summary !== undefined && summary.dropped.size > 0)
         logger.log("warn", "skipping unsupported data in the snapshot", { what: formatDroppedRecords(summary) });
       logger.log("info", "restoring a snapshot", { index });
-      // The CA is made at its first use, so a snapshot may have none. A new one would have another
-      // trust domain, and secondary datacenters of Consul could no longer sign.
+      // The CA is created on first use, so a snapshot may have none. Keep the current one then: a
+      // new CA would have another trust domain, and secondary Consul datacenters could no longer
+      // sign certificates.
       await this.#replay(id, archive, { ...verified, summary: summary && withDefaultCa(summary, catalog.ca) }, onlyIfNew);
       logger.log("info", "restored a snapshot", { index });
     } catch (error) {
@@ -223,7 +224,7 @@ export class Archiver {
       const length = await readAsCatalogSnapshot(this.#options.crypto, archive, verified, (frames) => this.#send(id, frames));
       await this.#write({ kind: "restoreEnd", id, length, ...condition });
     } catch (error) {
-      // The rest of an initial restore tells the next leader that it must not begin empty.
+      // Keep an unfinished initial restore, because it tells the next leader not to start empty.
       if (!onlyIfNew) this.#discard(id);
       throw error;
     }

@@ -164,7 +164,9 @@ export class Catalog {
     return this.#tables.changes.removalLog;
   }
 
-  /** The lists that were evaluated for readers of any permissions. A restore replaces them. */
+  /**
+   * The unfiltered lists that readers share, whatever their permissions. A restore replaces them.
+   */
   get sharedRows(): Tables["sharedRows"] {
     return this.#tables.sharedRows;
   }
@@ -174,7 +176,7 @@ export class Catalog {
     return this.#tables.lockDelays;
   }
 
-  /** How much history may be kept, and how much is. */
+  /** The retention limits of the history, and its current size. */
   get past(): {
     readonly retention: Retention;
     readonly changes: number;
@@ -234,11 +236,13 @@ export class Catalog {
    */
   checkCommandLimits(command: Command): CommandResult | undefined {
     const rejection = checkCommandLimits(this.#tables, command);
-    // A refusal may depend on rows, so the ACL layer must first decide about them.
+    // A rejection may reveal rows, so the ACL layer must first have authorized the current ones.
     return rejection === undefined || preconditionsHold(command, this.rows) ? rejection : outdated;
   }
 
-  /** The memory that a restore of this state needs again, because sharing.ts cannot share it. */
+  /**
+   * The additional memory that restoring this state would need, because sharing.ts cannot share it.
+   */
   get unsharedBytes(): { readonly indexes: number; readonly values: number } {
     const { nodes, services, checks, sessions, kv } = this.#tables;
     const rows = nodes.size + services.size + checks.size + sessions.size;
@@ -250,7 +254,7 @@ export class Catalog {
     return estimateSnapshotBytes(this.#tables) + this.restoringBytes;
   }
 
-  /** The bytes that have arrived of the restore that is under way. */
+  /** The bytes received so far for the restore in progress. */
   get restoringBytes(): number {
     return this.#restoring?.length ?? 0;
   }
@@ -445,7 +449,7 @@ export class Catalog {
   }
 
   /**
-   * True when the answer may be so long that everybody else would have to wait for it; see
+   * Whether the result may be so large that computing it at once would block other requests; see
    * {@link evaluateLong}. This test takes microseconds.
    */
   isLong(query: Query): boolean {
@@ -521,7 +525,7 @@ export type { Query };
 /**
  * {@link RowLookup} over the tables of a catalog.
  *
- * A restore replaces the tables, hence the function.
+ * `tables` is a function, because a restore replaces the tables.
  */
 function rowsOf(tables: () => Tables): RowLookup {
   return {

@@ -78,8 +78,8 @@ const all = listResultCodec("Nodes", encodeCheckServiceNode, decodeCheckServiceN
 const healthFilter = { withoutCritical: 1, passingOnly: 2 } as const;
 
 /**
- * Agents of Consul 1.21 leave it to the server to drop unhealthy instances. Servers of 1.8 cannot
- * do that, so our agents receive all instances and drop the others.
+ * Consul 1.21 agents let the server filter out unhealthy instances. Consul 1.8 servers cannot do
+ * that, so Proconsul's agents request all instances and filter them locally.
  */
 export const checkServiceNodes: ReadMethod<"checkedInstances"> = {
   method: "Health.ServiceNodes",

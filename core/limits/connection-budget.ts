@@ -15,11 +15,13 @@
 import type { Bytes } from "../types/bytes.ts";
 import { networksOf } from "./client-network.ts";
 
-/** One address leaves room, so that others can come and go without closing its connections. */
+/**
+ * The largest share for one address. The rest lets others connect without evicting its connections.
+ */
 const addressShare = 3 / 4;
 /** An unverified address gets no more than this, unless the settings of its listener need more. */
 const unverifiedBytesDefault = 256 * 1024 * 1024;
-/** Verified peers give way only if they hold so many times as much as all the others. */
+/** Verified peers are evicted only if they hold this many times as much memory as all others. */
 const verifiedWeight = 4;
 /**
  * A new connection takes a file descriptor from another port only if that port uses this many times
@@ -40,18 +42,21 @@ export const pausedSocketBytes = 131_072;
 /** The memory that one connection holds. All of it is given back when the connection ends. */
 export interface ConnectionAccount {
   /**
-   * For memory that can be refused. If this returns false, nothing is taken. `isAllocated` says
-   * that the memory is in use already, so that a refusal turns all of it into garbage.
+   * Reserves memory if there is room. Returns false, and reserves nothing, if there is none.
+   * `isAllocated` means that the memory is already in use, so a refusal turns all of it into
+   * garbage.
    */
   take(length: number, isAllocated?: boolean): boolean;
-  /** For memory that is in use already. Without room, it may close this very connection. */
+  /**
+   * Accounts for memory that is already in use. If there is no room, this connection may be closed.
+   */
   charge(length: number): void;
-  /** Gives back what was taken or charged. */
+  /** Releases memory that was taken or charged. */
   give(length: number): void;
   /** Like `take`, but counts `bytes` once for all who hold them. `release` must follow. */
   hold(bytes: Bytes): boolean;
   release(bytes: Bytes): void;
-  /** Says that the peer has shown a valid credential. That lasts until the connection ends. */
+  /** Marks the peer as having presented a valid credential, for the rest of the connection. */
   verify(): void;
   readonly isVerified: boolean;
   /**
@@ -85,7 +90,7 @@ export interface AccountOwner {
   readonly onRefused?: (limit: "memory" | "unverified") => void;
 }
 
-/** Hears of each request for memory, with the `length` that will become garbage. */
+/** Called for each request for memory, with the number of bytes that will become garbage. */
 export type DemandListener = (length: number, isFull: boolean) => void;
 
 export class ConnectionBudget {
@@ -107,7 +112,10 @@ export class ConnectionBudget {
     this.#onDemand(length, false);
   }
 
-  /** Takes `length` for a new connection. Undefined without room; else `close` must follow. */
+  /**
+   * Opens an account with `length` bytes for a new connection. Returns undefined if there is no
+   * room. Otherwise the caller must close the account.
+   */
   open(owner: AccountOwner, length: number): Account | undefined {
     const account = new Account(this.#root, this.#bytesMax, this.#onDemand, owner);
     if (account.take(length)) return account;
@@ -191,7 +199,8 @@ export class Account implements ConnectionAccount {
   close(): void {
     this.#usage?.detach();
     this.#usage = undefined;
-    // An eviction happens in the middle of a charge, which may be the listener's own.
+    // Defer the listeners, because an eviction happens during a charge that a listener's own code
+    // may have made.
     for (const listener of this.#closeListeners?.splice(0) ?? []) void Promise.resolve().then(listener);
   }
 
@@ -232,7 +241,7 @@ export class Account implements ConnectionAccount {
     return this.#usage !== undefined;
   }
 
-  /** Finds the share that must give way so that this connection can take `length`. */
+  /** Finds the share to evict from, so that this connection can take `length` bytes. */
   #findLargerShare(length: number): Usage | undefined {
     const [group, port, ...networksAndAddress] = this.#shares();
     for (const share of [group, port]) {
@@ -340,7 +349,7 @@ class Usage {
     return this.#largestChild()?.largestLeaf() ?? this;
   }
 
-  /** Of equal ones, the oldest. */
+  /** Returns the child that uses the most memory. Ties go to the oldest. */
   #largestChild(): Usage | undefined {
     let largest: Usage | undefined;
     for (const child of this.#children?.values() ?? [])

@@ -1,5 +1,5 @@
 /**
- * Decides at which address the link to one server ends.
+ * Decides which address the link to one server connects to.
  *
  *   the configuration's address ──┬─► probe: connect and greet ──► rejected? ──no──► the link moves
  *   addresses that gossip claims ─┤
@@ -28,10 +28,10 @@ const probeTimeout: Millis = 5000;
 /** The delay between two rounds of probes while the link is down, and while it is open. */
 const searchInterval: Millis = 1000;
 const recheckInterval: Millis = 30_000;
-/** The claims that are probed at one time. Further ones take turns. */
+/** The maximum number of claimed addresses probed at once. Further ones take turns. */
 const claimsProbedMax = 4;
 
-/** The second processes that are remembered. */
+/** The maximum number of duplicate processes (same server ID) that are remembered. */
 const duplicateProcessesMax = 16;
 /**
  * The first report after a duplicate process was seen may have been sent before that one started.
@@ -42,7 +42,7 @@ const reportsOfOverlap = 2;
 export interface CandidateAddresses {
   /** Its address in the Raft configuration, or of a bootstrap attempt. */
   readonly configured?: Address | undefined;
-  /** True if its vote rests on a log. */
+  /** True if the server's vote is valid only as long as it has kept its log. */
   readonly needsLog?: boolean;
   /** Further addresses, such as those that gossip claims for it. */
   readonly claimed?: readonly Address[];
@@ -67,13 +67,16 @@ export class PeerAddressSelector {
   #isReplaced = false;
   /** The address at which the server has stopped answering, until it answers there again. */
   #silence: (PeerSilence & { readonly at: Address }) | undefined;
-  /** For each other process that was seen under this ID, the reports of the linked one since. */
+  /**
+   * For each duplicate process seen with this ID, the number of reports that the linked process has
+   * sent since.
+   */
   readonly #duplicateProcesses = new Map<string, number>();
   readonly #probes = new Map<string, ByteStream | undefined>();
   #claimsProbed = 0;
   #movedAt: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
-  /** The process that the log last warned of. */
+  /** The process that was last named in a warning. */
   #reported = "";
   #isClosed = false;
 
@@ -138,7 +141,9 @@ export class PeerAddressSelector {
     if (before !== this.#addresses().map(formatAddress).join()) this.#search();
   }
 
-  /** Called when a process has sent a handshake under the ID. It knows its address best. */
+  /**
+   * Called when a process sends a handshake with this server ID, which includes its own address.
+   */
   onGreeting({ bootId, report }: Hello): void {
     const at = parseAddress(report.address);
     this.link.poke();
@@ -147,7 +152,7 @@ export class PeerAddressSelector {
     this.#search();
   }
 
-  /** Called when another process than the one at the end of the open link has used the ID. */
+  /** Called when a process other than the linked one has used this server ID. */
   onDuplicateProcess(bootId: string): void {
     if (this.#duplicateProcesses.has(bootId)) return;
     if (this.#duplicateProcesses.size >= duplicateProcessesMax)
@@ -194,7 +199,7 @@ export class PeerAddressSelector {
     const isOther = (at: Address | undefined): at is Address => at !== undefined && !isSame(at, this.link.at);
     const claimed = (this.#location.claimed ?? []).filter(isOther);
     const advertised = this.link.report && parseAddress(this.link.report.address);
-    // A flood of claims must not keep these waiting.
+    // These addresses are always probed, so that a flood of claims cannot delay them.
     const trusted = [this.#location.configured, advertised, this.#caller?.at].filter(isOther);
     if (trusted.length + claimed.length === 0) return;
     for (const at of trusted) void this.#probe(at);
@@ -236,7 +241,7 @@ export class PeerAddressSelector {
     if (link.isOpen && hello.bootId !== link.bootId && !isConfigured) this.onDuplicateProcess(hello.bootId);
     if (!link.isOpen) rejectReason = isConfigured ? undefined : this.#rejectReason(at, hello);
     else if (hello.bootId === link.bootId) {
-      // One process has two addresses. The one that it advertises counts.
+      // The same process is reachable at two addresses. Prefer the one that it advertises.
       if (hello.report.address !== formatAddress(at)) return;
     } else rejectReason = isConfigured ? this.#rejectReason(at, hello) : "the server is still reachable at its first address";
     if (rejectReason === undefined) {

@@ -199,7 +199,7 @@ export function onSnapshotSent(raft: RaftState, input: Extract<RaftInput, { kind
  * others.
  */
 export const logSharesMax = 5;
-/** The most that a store adds to an entry, which is when each write has only one. */
+/** The maximum storage overhead of an entry, reached when each write contains a single entry. */
 export const entryOverheadBytes = 96;
 /** A snapshot is renewed if it exceeds the state by this share of it, and by this many bytes. */
 const shrunkShare = 1 / 4;
@@ -213,7 +213,7 @@ export interface SmallDisk {
   readonly hasRoomForSnapshot: boolean;
 }
 
-/** The figures of `RaftMachine`. */
+/** The log positions and sizes that `RaftMachine` reports. */
 interface LogSizes {
   readonly appliedIndex: LogIndex;
   readonly snapshotIndex: LogIndex;
@@ -221,7 +221,7 @@ interface LogSizes {
   readonly snapshotBytes: number;
 }
 
-/** The room on the disk of the applied entries that no snapshot covers. */
+/** The disk space used by applied entries that no snapshot covers. */
 export function uncoveredBytesOf({ appliedIndex, snapshotIndex, appliedBytes }: LogSizes): number {
   return appliedBytes + (appliedIndex - snapshotIndex) * entryOverheadBytes;
 }

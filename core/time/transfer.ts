@@ -1,6 +1,6 @@
 /**
- * Bounds the time of an answer that is made while it is read. Until it ends, it holds a frozen
- * state or a connection, and a reader that stalls must not keep those.
+ * Limits the duration of a streamed response. Until it finishes, it holds a frozen copy of the
+ * state or a connection, and a stalled reader must not keep those indefinitely.
  */
 import type { Clock } from "../ports/clock.ts";
 import { AgentError } from "../types/errors.ts";
@@ -8,25 +8,27 @@ import type { Millis } from "../types/ids.ts";
 
 /** The longest time between two pieces, whichever side causes the delay. */
 export const transferStallMax: Millis = 60_000;
-/** For a reader that takes a piece now and then. */
+/** The maximum total duration, which stops a reader that is slow but never stalls. */
 export const transferTimeMax: Millis = 60 * 60_000;
 const checkInterval: Millis = 1000;
 const outOfMemory = "The transfer was ended, because the server has no memory for the data that changed meanwhile. Read faster";
 
 export interface Transfer<Piece> {
-  /** Can be read once. Throws if it cannot be completed, so it never just ends early. */
+  /**
+   * Can be iterated once. Throws if the transfer is incomplete, so it is never silently truncated.
+   */
   readonly content: AsyncIterable<Piece>;
   /** Must be called if `content` is not read. May be called more than once. */
   release(): void;
 }
 
 /**
- * A frozen state keeps the records that are replaced meanwhile. This is called when one is frozen.
- * Its result tells whether the memory can no longer afford that state.
+ * Called when the state is frozen for a reader. A frozen state retains all records that are
+ * replaced afterwards. The returned function reports whether that now takes too much memory.
  */
 export type WatchMemory = () => () => boolean;
 
-/** The limits count from now. Releases `source` when it has ended, or has exceeded one of them. */
+/** Applies the time limits, starting now. Releases `source` when it finishes or exceeds a limit. */
 export function withTransferLimits<Piece>(clock: Clock, source: Transfer<Piece>, watchMemory?: WatchMemory): Transfer<Piece> {
   const lacksMemory = watchMemory?.();
   const begun = clock.monotonic();
@@ -61,7 +63,7 @@ export function withTransferLimits<Piece>(clock: Clock, source: Transfer<Piece>,
     } catch (error) {
       throw ended ?? error;
     } finally {
-      // This comes first, because `return` waits for a read that only the release may end.
+      // Release first, because `return` waits for a pending read that only the release may unblock.
       release();
       await pieces.return?.();
     }

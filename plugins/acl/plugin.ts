@@ -21,6 +21,7 @@ import { aclRoutes } from "./routes/routes.ts";
 import { aclCall, aclMethods } from "./rpc/rpc.ts";
 import { ServerTokenIssuer } from "./server-token.ts";
 
+/** Access control lists: the `/v1/acl` API for tokens, policies and roles. */
 export const aclPlugin: InternalPlugin = {
   kind: "internal",
   name: "acl",

@@ -53,6 +53,7 @@ export interface ConnectApi {
 /** The Connect plugin extends this point, so that other plugins can get certificates. */
 export const connectApi: ExtensionPoint<ConnectApi> = { name: "connect.api" };
 
+/** The service mesh (Consul Connect): its certificate authority and intentions. */
 export const connectPlugin: InternalPlugin = {
   kind: "internal",
   name: "connect",

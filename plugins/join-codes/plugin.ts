@@ -29,6 +29,7 @@ import { enroll } from "./enroll.ts";
 import { ServerJoinCodeIssuer } from "./issuer.ts";
 import { createJoinCodeCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";
 
+/** Join codes: secrets that give a new agent the addresses, keys and token of a cluster. */
 export const joinCodesPlugin: InternalPlugin = {
   kind: "internal",
   name: "join-codes",

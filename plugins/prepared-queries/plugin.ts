@@ -12,6 +12,7 @@ import { ServerExecutor } from "./executor.ts";
 import { queryRoutes } from "./routes.ts";
 import { executeCall, executionMethods } from "./wire.ts";
 
+/** Prepared queries: the `/v1/query` API, which stores and executes service lookups. */
 export const preparedQueriesPlugin: InternalPlugin = {
   kind: "internal",
   name: "prepared-queries",

@@ -31,6 +31,7 @@ const withId = repairKinds.filter((kind) => kind !== "maintenance");
 const pathPattern = new RegExp(`^(.+?)/(?:(${withId.join("|")})/(.+)|maintenance)$`, "s");
 const loopback = ["127.0.0.0/8", "::1/128"];
 
+/** Lets one agent run checks, set maintenance mode and deregister services on another. */
 export const repairPlugin: InternalPlugin = {
   kind: "internal",
   name: "repair",

@@ -17,6 +17,7 @@ import { httpRoutes } from "../http/extension.ts";
 import { consoleRoute } from "./extension.ts";
 import { fileReply, type PageRoute, pageRoute, plainErrorReply } from "./replies.ts";
 
+/** The web UI, which is served under `/ui/`. */
 export const uiPlugin: InternalPlugin = {
   kind: "internal",
   name: "ui",

@@ -2,19 +2,22 @@ import type { DemandListener } from "../../../core/limits/connection-budget.ts";
 import { memoryShareBytes } from "../../../core/limits/memory-shares.ts";
 import type { Memory } from "../../../core/ports/memory.ts";
 
-/** The memory in use is measured whenever the connections have asked for so much. */
+/** Memory usage is measured each time the connections have requested this many bytes. */
 const demandBetweenMeasurements = 4 * 1024 * 1024;
 /** While the connections have room, nothing is collected below this share of the limit. */
 const usedShareMax = 0.4;
-/** Under a high limit, peers beyond their share may leave this much, or half of the live data. */
+/**
+ * With a high memory limit, peers over their share may create this much garbage, or half as much as
+ * the live data.
+ */
 const floodGarbageBytes = 64 * 1024 * 1024;
-/** Charges are estimates from above, so they stand for less garbage. */
+/** Charges are upper bounds, so this many charged bytes count as one byte of garbage. */
 const demandPerGarbage = 2;
 
 /**
- * Collects the garbage that peers leave. An engine lets it grow to a multiple of the live data, and
- * Bun and Deno do not know the container's limit. So a flood that stays within the budget of
- * connections could still get the process killed.
+ * Forces collections of the garbage that connections create. JavaScript engines let it grow to a
+ * multiple of the live data, and Bun and Deno do not know the container's limit. So a flood that
+ * stays within the budget of connections could still get the process killed.
  */
 export function garbageLimiter(memory: Memory): DemandListener {
   const limits = memory.limits();

@@ -455,7 +455,7 @@ export class HealthViews {
     this.#retryAt = Math.max(this.#retryAt, this.#options.clock.monotonic() + duration);
   }
 
-  /** Called after a view has taken memory. If there is no room for it, the view ends. */
+  /** Called after a view has grown. Closes the view if it cannot be kept within the limits. */
   #keepWithinLimits(entry: Entry): void {
     this.#options.cacheBudget?.trim();
     if (this.#makeRoom(0)) return;
@@ -463,7 +463,7 @@ export class HealthViews {
     this.#end(entry, "cancelled");
   }
 
-  /** Ends views without waiters, the least recently used first, until `more` further ones fit. */
+  /** Closes views without waiters, least recently used first, until `more` new views fit. */
   #makeRoom(more: number): boolean {
     const { viewsMax } = this.#options.limits ?? limitsDefault;
     this.stale.makeRoom();
@@ -480,7 +480,10 @@ export class HealthViews {
     this.#lru.get(entry.key);
   }
 
-  /** Called when a reader or an instance has left. An empty view ends: anyone can invent names. */
+  /**
+   * Called when a reader or an instance has left. An empty view without waiters is closed, because
+   * any client can query made-up service names.
+   */
   #release(entry: Entry): void {
     this.#touch(entry);
     if (entry.view.size === 0 && entry.waiters.size === 0) this.#end(entry, "cancelled");

@@ -17,7 +17,10 @@ import type { Millis } from "../../types/ids.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 const checkInterval: Millis = 3000;
-/** Besides the servers of waiting reads, so many are asked. Gossip can invent thousands. */
+/**
+ * How many other servers are probed besides those with waiting reads. It is bounded because forged
+ * gossip can announce thousands.
+ */
 export const candidatesMax = 7;
 
 export interface ServerMonitorOptions {
@@ -33,11 +36,13 @@ export interface MonitoredRead {
   /** Aborted with the caller's `cancel`, and when the monitor ends the attempt. */
   readonly cancel: Cancel;
   /**
-   * Set if the monitor has ended it. "moved" means that another server is better, "no-leader" that
-   * servers respond but none is current, and "unreachable" that none responds.
+   * Set if the monitor has aborted the attempt. "moved" means that another server is better,
+   * "no-leader" that servers respond but none is up to date, and "unreachable" that none responds.
    */
   readonly outcome: "moved" | "no-leader" | "unreachable" | undefined;
-  /** Called when the reply is handed on as a stream. It waits no longer, and cannot move. */
+  /**
+   * Called when the reply starts streaming. The read is then no longer waiting, and cannot move.
+   */
   onStreaming(): void;
   /** Must be called when the attempt has ended. */
   release(): void;
@@ -71,7 +76,7 @@ export class ServerMonitor {
   #probesAll = false;
   /** True from {@link onOutage} until a server is current. */
   #isOutage = false;
-  /** How reads end that no server can answer, according to the last check of all servers. */
+  /** The outcome for reads that no server can serve, according to the last check of all servers. */
   #failure: "no-leader" | "unreachable" = "no-leader";
   #isActive = false;
   #isStopped = false;
@@ -121,13 +126,16 @@ export class ServerMonitor {
     this.#checkAfter(0);
   }
 
-  /** Called when a stale answer was old. Such reads do not wait, but should move all the same. */
+  /**
+   * Called when a stale read returned old data. Such reads do not wait, but should still move to a
+   * better server.
+   */
   suspect(): void {
     this.#probesAll = true;
     this.#activate();
   }
 
-  /** Called when a read that needs a leader was given up, because no server could answer it. */
+  /** Called when a read that needs a leader has failed because no server could serve it. */
   onOutage(): void {
     this.#isOutage = true;
     this.suspect();
@@ -165,7 +173,7 @@ export class ServerMonitor {
       servers.sortBy((server) => -rankOf(ages.get(server)));
       this.#endReads(ages, sentAt - this.#currentAt >= 2 * holdTimeout());
     }
-    // One check begins exactly when the reads are due to fail.
+    // Schedule one check for the exact time at which the reads are due to fail.
     const nextAt = begun + checkInterval;
     const failsAt = this.#currentAt + 2 * holdTimeout();
     this.#checkAfter((this.#probesAll && failsAt > begun ? Math.min(nextAt, failsAt) : nextAt) - clock.monotonic());

@@ -30,7 +30,7 @@ export interface SilenceDetectorOptions {
   readonly onSilent: (server: KnownServer, alternative: KnownServer) => void;
 }
 
-/** A call, and how much its server had sent until then. */
+/** A call, and the number of bytes received from its server when it was sent. */
 interface Call {
   readonly sentAt: Millis;
   readonly bytesReceived: number;
@@ -82,7 +82,7 @@ export class SilenceDetector {
     await pause(clock, pingTimeout, this.#stopping);
     if (!isSilent()) return;
 
-    // The other server's answer also shows that this process has read its sockets meanwhile.
+    // The other server's response also proves that this process was not merely paused.
     const alternative = await findAlternative(server);
     if (alternative !== undefined && isSilent()) onSilent(server, alternative);
   }

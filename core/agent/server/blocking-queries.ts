@@ -2,19 +2,20 @@
  * Serves blocking queries, and caches query results for all clients. Each change causes one
  * evaluation and one encoded response, however many clients ask or wait.
  *
- *   read(key) ──► entry: evaluation, encoded response ◄── now(key): a Map lookup and a freshness check
+ * read(key) ──► entry: evaluation, encoded response ◄── now(key): a Map lookup and a freshness
+ * check
  *                  │  ▲
  *         waiters ─┘  └─ watches: a change of its rows
- *                           ├─ somebody waits: evaluate once, render once, answer all whose index is passed
+ * ├─ somebody waits: evaluate once, render once, answer all whose index is passed
  *                           └─ nobody waits:   forget the entry
  *
  * An entry lives while somebody waits on it, or while it has an encoded response. The number of
  * encoded responses is limited. Those that were read only once go first, and then the least
  * recently used ones. A waiter's memory is freed as soon as it is answered, timed out or cancelled.
  *
- * long-reads.ts makes the answers that take long. They are kept here like the others.
+ * long-reads.ts computes large results in turns. They are cached here like the others.
  *
- * Invariant: every answer was the catalog's state at some moment between question and answer.
+ * Invariant: every result was the catalog's state at some moment between request and response.
  */
 
 import { type BlockingOptions, type CachedResult, type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/store.ts";
@@ -37,15 +38,16 @@ import { ResultStreams } from "./result-streams.ts";
 const renderedMaxDefault = 20_000;
 const renderedBytesMaxDefault = 64 * 1024 * 1024;
 /**
- * How many of them may have been read only once. During a scan, these survive each collection of
- * the young generation, which comes every few hundred reads, and then stay until a full collection.
+ * How many cached responses may have been read only once. During a scan, they survive the
+ * young-generation collections that run every few hundred reads, and then stay in memory until a
+ * full collection.
  */
 const readOnceMax = 128;
 /** How many may be negative (see {@link SharedRead.isNegative}). */
 const negativeMax = 256;
 /**
- * How many waiters are answered in one go. Other work has its turn before the next ones, such as
- * the answer to the writer.
+ * How many waiters are woken at a time. Other work, such as responding to the writer, runs between
+ * the batches.
  */
 const wokenAtOnceMax = 128;
 /** The size of an encoded response that does not report its own. */

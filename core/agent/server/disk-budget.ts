@@ -36,9 +36,11 @@ import type { WarningSink } from "../../warnings/warnings.ts";
 import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 
 const mebibyte = 1024 * 1024;
-/** With a share of this size, and of that of a snapshot, Raft's usual limits are the lower ones. */
+/**
+ * If a log share reaches both this size and that of a snapshot, Raft's normal limits are stricter.
+ */
 const logShareBytesMax = 64 * mebibyte;
-/** The log goes on while a snapshot is saved. */
+/** A margin for the log, which keeps growing while a snapshot is saved. */
 const snapshotMarginBytes = mebibyte;
 const deletionReserveBytes = 2 * mebibyte;
 /** Sessions and locks may add this much, and this share of the state, while growth is refused. */
@@ -50,7 +52,7 @@ const pastShare = 1 / 64;
 const measureInterval: Millis = 1000;
 /** A start waits this long for the first measurement. */
 const firstMeasureTimeout: Millis = 1000;
-/** An older measurement is unknown, so that a call that hangs cannot refuse writes for ever. */
+/** Older measurements are ignored, so that a hung measurement cannot block writes forever. */
 const measurementAgeMax: Millis = 15_000;
 
 const warningTypes = { low: diskLow, full: diskFull } as const;
@@ -76,7 +78,7 @@ interface NamedDisk extends DiskSpace {
   readonly name: string;
 }
 
-/** The disk that decides for a majority, by each of the rules. Undefined if it is not known. */
+/** For each rule, the disk that determines whether a majority has room. Undefined if unknown. */
 interface DecidingDisks {
   readonly growth: NamedDisk | undefined;
   readonly compaction: NamedDisk | undefined;
@@ -90,7 +92,7 @@ export class DiskBudget {
   #measuredAt: Millis = Number.NEGATIVE_INFINITY;
   #health: ClusterHealth["servers"];
   #deciding: DecidingDisks = { growth: undefined, compaction: undefined, log: undefined };
-  /** The size of keys and sessions when the reserve for locks was last whole. */
+  /** The size of keys and sessions when the reserve for locks was last unused. */
   #reserveFrom = Number.POSITIVE_INFINITY;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -134,7 +136,10 @@ export class DiskBudget {
     return { logShareBytes, stateBytes, hasRoomForSnapshot: spareOf(own) >= stateBytes };
   }
 
-  /** The total size decides, so that a disk that is full for a while loses no history. */
+  /**
+   * Limits the retention by the disk's total size, not its free space, so that a temporarily full
+   * disk loses no history.
+   */
   limited(retention: Retention): Retention {
     return this.#own === undefined ? retention : limitRetention(retention, this.#own.totalBytes * pastShare);
   }
@@ -158,7 +163,7 @@ export class DiskBudget {
       return command;
     }
     const isSmall = bytes <= smallCommandBytesMax;
-    // No snapshot can take the place of uncommitted entries. Large ones leave room for small ones.
+    // Limit uncommitted entries, which no snapshot can compact. Small commands get a higher limit.
     if (pending >= logShareOf(growth, state) * (isSmall ? 2 : 1) && !isDeletion(command))
       throw new AgentError("rate-limited", { message: "Too many writes are in progress for the servers' disk space" });
     if (missing <= 0 || isDeletion(command)) return command;
@@ -201,7 +206,7 @@ export class DiskBudget {
     const own = this.#current();
     if (growth !== undefined && missingToGrow(growth, bytes) > 0)
       throw this.#refuse(growth, missingToGrow(growth, bytes), `to restore this snapshot. ${restoreRemedy}`);
-    // A restore ends with the leadership of a server whose disk it fills.
+    // If a restore fills the leader's own disk, the leader steps down and the restore fails.
     if (own !== undefined && missingToGrow(own, bytes) > 0) {
       const advice = "The other servers have room, so let one of them lead: consul operator raft transfer-leader";
       throw this.#refuse(own, missingToGrow(own, bytes), `to restore this snapshot. ${advice}`);
@@ -209,7 +214,7 @@ export class DiskBudget {
     return command;
   }
 
-  /** Client agents find the code by the first words (core/rpc/client.ts). */
+  /** Client agents derive the error code from the start of the message (core/rpc/client.ts). */
   #refuse({ name }: NamedDisk, missingBytes: number, purpose: string): AgentError {
     this.#options.metrics.counter("disk.refused_writes").add(1);
     const missing = inMebibytes(Math.ceil(missingBytes / mebibyte) * mebibyte);
@@ -220,7 +225,7 @@ export class DiskBudget {
 
   /**
    * Finds the weakest disk of the best majority among the voters that answer and write. Before a
-   * new leader has reports, its own disk stands for all.
+   * new leader has reports, it assumes that all disks are like its own.
    */
   #decide(servers: ClusterHealth["servers"]): void {
     const { nodeId, stateBytes } = this.#options;
@@ -238,7 +243,7 @@ export class DiskBudget {
     const state = stateBytes();
     const growth = by((disk) => missingToGrow(disk, state));
     this.#deciding = { growth, compaction: by((disk) => missingToCompact(disk, state)), log: by((disk) => -spareOf(disk)) };
-    // A write that was refused leaves some room, which must not renew the reserve.
+    // A rejected write leaves some space unused, which must not reset the reserve.
     const hasRoom = growth === undefined || missingToGrow(growth, state + lockReserveBytes) <= 0;
     if (hasRoom) this.#reserveFrom = Number.POSITIVE_INFINITY;
   }
@@ -283,18 +288,26 @@ function logShareOf({ freeBytes, usedBytes }: DiskSpace, stateBytes: number): nu
   return Math.max(logShareBytesMin, Math.floor((freeBytes + usedBytes - 2 * stateBytes - logOverheadBytes) / logSharesMax));
 }
 
-/** The bytes that a disk lacks to replace its log by snapshots of this size. Negative: to spare. */
+/**
+ * How many more bytes a disk needs to compact its log into snapshots of this size. Negative if it
+ * has spare room.
+ */
 function missingToCompact(disk: DiskSpace, stateBytes: number): number {
   const capacity = disk.freeBytes + disk.usedBytes;
   return Math.max(2 * stateBytes + logBytesMin - capacity, stateBytes + snapshotMarginBytes - spareOf(disk));
 }
 
-/** The bytes that a disk lacks for a state of this size to grow. Negative: to spare. */
+/**
+ * How many more bytes a disk needs for a state of this size to grow. Negative if it has spare room.
+ */
 function missingToGrow(disk: DiskSpace, stateBytes: number): number {
   return Math.max(capacityForState(stateBytes) - disk.freeBytes - disk.usedBytes, missingToCompact(disk, stateBytes));
 }
 
-/** Other commands that delete are small and grow nothing, which admits them as well. */
+/**
+ * Other deleting commands need no entry here: they are admitted because they are small and do not
+ * grow the state.
+ */
 function isDeletion(command: Command): boolean {
   if (command.kind === "kv") return !("value" in command.op);
   if (command.kind === "txn") return command.ops.every(({ verb }) => /^(delete|get|check)/.test(verb));
@@ -307,7 +320,7 @@ function isLocking(command: Command): boolean {
   return command.kind === "sessionCreate";
 }
 
-/** Semaphores write with check-and-set, so that is not plain. */
+/** Check-and-set does not count as a plain write, because semaphores depend on it. */
 function isPlainWrite(command: Command): boolean {
   if (command.kind === "txn") return command.ops.some(({ on, verb }) => on === "kv" && verb === "set");
   return command.kind === "coordinates" || (command.kind === "kv" && command.op.op === "set");

@@ -18,14 +18,16 @@ import type { RaftNode } from "./raft/raft-node.ts";
 
 const probeInterval: Millis = 1000;
 
-/** `error` has the code `no-leader`. `isFirst` is false while the failures go on. */
+/**
+ * `error` has the code `no-leader`. `isFirst` is true only for the first of consecutive failures.
+ */
 export type BehindListener = (error: AgentError, isFirst: boolean) => void;
 
 export interface LagMonitorOptions {
   readonly clock: Clock;
   readonly raft: Pick<RaftNode, "isLeader" | "leader" | "lastContact">;
   readonly holdTimeout: () => Millis;
-  /** Resolves when the catalog has all that was committed before the call. */
+  /** Resolves when the catalog has applied everything that was committed before the call. */
   readonly probe: (cancel: Cancel) => Promise<void>;
 }
 
@@ -48,7 +50,9 @@ export class LagMonitor {
     return this.#age() >= behindAfter;
   }
 
-  /** True if the last probe has failed although there is a leader, which is a better server. */
+  /**
+   * True if the last probe failed although there is a leader, so clients should use another server.
+   */
   get isBehindLeader(): boolean {
     return this.#hasFailed && this.#options.raft.leader() !== undefined;
   }
@@ -70,8 +74,8 @@ export class LagMonitor {
   }
 
   /**
-   * Called at the start, and when another server leads, or none. A leader needs no probes, because
-   * it steps down if it hears no majority or its disk hangs.
+   * Called at startup, and when the leader changes or is lost. A leader needs no probes, because it
+   * steps down if it loses contact with a majority or its disk hangs.
    */
   onLeader(): void {
     const { clock, raft } = this.#options;
@@ -111,8 +115,9 @@ export class LagMonitor {
   }
 
   /**
-   * A probe may fail at once, after one failed write of a single server. And one that a full queue
-   * has refused says nothing about the leader, so it counts only when an election would be over.
+   * Not every failed probe means lag. On a single server, one failed write fails a probe at once.
+   * And a probe rejected by a full queue says nothing about the leader, so it counts only after the
+   * time that an election would take.
    */
   #onProbeError(error: unknown): void {
     if (hasErrorCode(error, "no-leader") && error !== tooManyHeldError) {

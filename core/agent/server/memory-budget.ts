@@ -38,14 +38,16 @@ const stepShare = 0.02;
 const aclReserveShare = 0.1;
 /** From this share of the memory on, a restore collects its own garbage. */
 const restoreCollectionShare = 0.3;
-/** It then leaves at most this share to the old generation between full collections. */
+/** Such a restore promotes at most this share to the old generation between full collections. */
 const promotedShare = 0.05;
 /** The time between collections, in multiples of the last one's duration. */
 const urgentSpacing = 5;
 const idleSpacing = 100;
 const idleSpacingMin: Millis = 2000;
 
-/** These can free memory, so a refusal that follows them needs a new collection. */
+/**
+ * Whether a command can free memory. After one, a write is rejected only after a new collection.
+ */
 function mayShrink(command: Command): boolean {
   if (command.kind === "kv") return !("value" in command.op);
   if (command.kind === "txn") return command.ops.some(({ verb }) => verb.startsWith("delete"));
@@ -55,7 +57,7 @@ function mayShrink(command: Command): boolean {
 const remedy = "Delete keys or deregister services, or give the servers more memory";
 
 export interface MemoryBudgetOptions {
-  /** Without it, nothing is refused. */
+  /** If undefined, no write is rejected. */
   readonly memory: Memory | undefined;
   readonly clock: Pick<Clock, "monotonic">;
   readonly logger: Logger;
@@ -77,11 +79,11 @@ export class MemoryBudget {
   readonly #least: number;
   /** The live data, as last known. */
   #live: MemorySizes = { heap: 0, total: 0 };
-  /** The most by which writes may have grown the data since `#live` was known. */
+  /** An upper bound of how much writes have grown the data since `#live` was known. */
   #grown = 0;
-  /** The same since the last measurement. */
+  /** The upper bound of the growth since the last measurement. */
   #unmeasured = 0;
-  /** The most by which changes of ACL records may have grown the data since it became full. */
+  /** An upper bound of how much ACL changes have grown the data since it became full. */
   #aclGrown = 0;
   #mayHaveShrunk = false;
   /** Whether the last collection left no memory to borrow. */
@@ -109,7 +111,7 @@ export class MemoryBudget {
     });
   }
 
-  /** For each half of the Raft log. */
+  /** The memory limit for each half of the Raft log, in bytes. */
   get logBytesMax(): number {
     return Math.floor(memoryShareBytes("raftLog", this.#limits) / 2);
   }
@@ -129,7 +131,7 @@ export class MemoryBudget {
     this.#admitValues(command);
     const growth = growthOf(bytes);
     this.#unmeasured += growth;
-    // Far from the limit, a write is assumed to grow the state, which spares a look at the tables.
+    // Far from the limit, assume that every write grows the state, which saves a table lookup.
     const isFar = shareOf(this.#live, this.#budget) + (this.#grown + growth) / this.#least < warningShare;
     const { catalog } = this.#options;
     const isGrowing = isFar || command.kind === "aclPut" || catalog.isGrownBy(command);
@@ -214,7 +216,9 @@ export class MemoryBudget {
     return `its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold, so writes that add data are refused. ${remedy}`;
   }
 
-  /** Returns the share of the budget that is in use, with the garbage unless it had to go. */
+  /**
+   * Returns the share of the budget in use. It includes garbage, unless a collection was forced.
+   */
   #measure(): number {
     this.#unmeasured = 0;
     const used = this.#used();
@@ -248,7 +252,7 @@ export class MemoryBudget {
     const memory = this.#options.memory as Memory;
     if (shareOf(memory.used(), limits) < 1) return;
     this.#collect();
-    // Room for more than this chunk, or each of the next ones would need a collection.
+    // Require room for more than this chunk, or every following chunk would force a collection.
     if (shareOf(memory.used(), limits) < 1 - stepShare) return;
     this.#mayHaveShrunk = true;
     throw insufficient(
@@ -264,7 +268,8 @@ export class MemoryBudget {
     const { memory, clock, cacheBudget } = this.#options;
     const begun = clock.monotonic();
     memory?.collect();
-    // Caches give way before a write is refused, if they are worth a second collection.
+    // Evict caches before rejecting a write, if they are large enough to justify a second
+    // collection.
     if (cacheBudget.bytes > this.#least * stepShare && shareOf(this.#used(), this.#budget) >= fullShare) {
       cacheBudget.trim((this.#least * stepShare) / 2, () => false);
       memory?.collect();
@@ -290,7 +295,7 @@ export class MemoryBudget {
     return countedSizes({ heap, total: data }, catalog.unsharedBytes);
   }
 
-  /** The figures of the budget that is nearer to its end. */
+  /** Returns the usage and limit of whichever budget is closer to being exhausted. */
   #tightest(): { readonly used: number; readonly limit: number } {
     const live = this.#live;
     const budget = this.#budget;
@@ -315,7 +320,7 @@ function shareOf(used: MemorySizes, limits: MemorySizes): number {
   return Math.max(used.heap / limits.heap, used.total / limits.total);
 }
 
-/** Client agents find the code by the first words (core/rpc/client.ts). */
+/** Client agents derive the error code from the start of the message (core/rpc/client.ts). */
 function insufficient(reason: string): AgentError {
   return new AgentError("insufficient-memory", { message: `Insufficient memory on the leader: ${reason}` });
 }

@@ -30,7 +30,9 @@ export interface ReadBarrierOptions {
   readonly clock: Clock;
   readonly currentConfig: () => Pick<AgentConfig, "rpcHoldTimeout">;
   readonly raft: RaftNode;
-  /** True while the leader must not vouch for its catalog (initial-restore.ts). */
+  /**
+   * True while the catalog may still be replaced, so it must not serve reads (initial-restore.ts).
+   */
   readonly isNew: () => boolean;
   readonly lag: Pick<LagMonitor, "isOutage">;
   readonly forwarder: LeaderForwarder;
@@ -41,9 +43,10 @@ export interface ReadBarrierOptions {
 export class ReadBarrier {
   readonly #options: ReadBarrierOptions;
   /**
-   * True if the catalog has once caught up with the leader since the start. A server that has just
-   * started only has its last snapshot, and does not know which entries of its log are committed.
-   * Before it has asked, even stale reads would deny writes that were acknowledged long ago.
+   * True once the catalog has caught up with the leader since startup. A server that has just
+   * started has only its last snapshot, and does not know which of its log entries are committed.
+   * Until it has asked the leader, even stale reads would miss writes that were acknowledged long
+   * ago.
    */
   #caughtUp = false;
   readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher() };
@@ -58,7 +61,8 @@ export class ReadBarrier {
     if (!this.#caughtUp && isNew()) return false;
     switch (consistency) {
       case "stale":
-        // The log then says what was committed, up to about a second before the last stop.
+        // A server that cannot write relies on the commit index in its own log, which is accurate
+        // to about a second before the last shutdown.
         this.#caughtUp ||= raft.writeFailure !== undefined && raft.appliedIndex > 0 && hasApplied(raft);
         return this.#caughtUp || this.mayReadNow("default");
       case "default":
@@ -128,21 +132,24 @@ export class ReadBarrier {
     return raft.leader() !== undefined && raft.lastContact() < behindAfter;
   }
 
-  /** Returns an index, as the leader. A catalog that has applied it is fresh enough. */
+  /** Returns a read index; only for the leader. A catalog that has applied it is fresh enough. */
   async readIndex(consistent: boolean): Promise<LogIndex> {
     const { raft, isNew } = this.#options;
     if (isNew()) throw noLeader();
     return !consistent && raft.leaseValid() ? raft.commitIndex : raft.readIndex();
   }
 
-  /** Called when another server leads, or none. */
+  /** Called when the leader changes, or is lost. */
   onLeader(): void {
-    // Asks now and not with the first read, because the leader may be gone again by then.
+    // Catch up now instead of at the first read, because the leader may be gone again by then.
     if (this.#options.raft.leader() !== undefined && !this.#caughtUp) void this.reach("default").catch(() => undefined);
   }
 }
 
-/** Client agents, also Consul's, recognize it by its first words and try another server. */
+/**
+ * The error of a server that lags behind the leader. Client agents, including Consul's, recognize
+ * the start of its message and try another server.
+ */
 export function behindLeaderError(): AgentError {
   return new AgentError("no-leader", {
     message: `${noLeader().message} is in sync with this server: it is behind the leader. Use another server`,
@@ -159,8 +166,8 @@ function hasApplied(raft: Pick<RaftNode, "appliedIndex" | "commitIndex">): boole
 }
 
 /**
- * Sends one request at a time. All callers that come meanwhile share the next one, because it is
- * asked after they came.
+ * Sends one request at a time. Callers that arrive while it is in flight share the next request,
+ * because they need one that was sent after they arrived.
  */
 class RequestBatcher {
   #current: Promise<unknown> | undefined;

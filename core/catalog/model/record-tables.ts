@@ -45,7 +45,7 @@ const indexColumns: Columns<Indexed> = {
   modifyIndex: field("ModifyIndex", unfilterable(uint)),
 };
 
-/** The rows of the catalog always have such a property, so that they share one hidden class. */
+/** Marks a property as always present on catalog rows, so that they share one hidden class. */
 const common = (shape: Shape): Shape => ({ ...shape, isRare: false });
 const texts = list(text);
 const textMap = pointer(map(text));

@@ -154,7 +154,7 @@ function validateConfigEntry(entry: unknown): Violation | undefined {
   return violation("must be a config entry with Consul's field names and types, and without empty fields");
 }
 
-/** A new CA keeps the indexes that its root or its configuration bring along. */
+/** A new CA keeps the indexes that are given with its root or its configuration. */
 function caPartOf(rules: Rules<AnyRecord>): Validator {
   const withoutIndexes = objectOf(rules);
   const withIndexes = objectOf({ ...rules, ...indexShapes });
@@ -217,7 +217,7 @@ const leadership = objectOf<NonNullable<BarrierCommand["leadership"]>>({
   }),
 });
 
-/** The leader could never discard a restore whose ID was cut within a character. */
+/** The leader could never discard a restore whose ID was truncated in the middle of a character. */
 const restoreId = refined<string>(text, (id) => {
   return id.length <= restoreIdLengthMax ? undefined : violation(`must have at most ${restoreIdLengthMax} characters`);
 });

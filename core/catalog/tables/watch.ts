@@ -45,8 +45,9 @@ export const topics = {
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** This topic's index is the reset index for ACL bootstrapping. */
   aclBootstrap: "acl-bootstrap",
-  /** Tombstones were added or reaped. */
+  /** Changes when the retention rules of the KV history change. */
   historyRules: "kv-history",
+  /** Changes when tombstones are added or reaped. */
   tombstones: "tombstones",
   /** Changes when a service loses its last instance. */
   extinctions: "extinctions",

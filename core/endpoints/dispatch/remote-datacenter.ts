@@ -1,6 +1,6 @@
 /**
- * Passes calls for another datacenter on to one of its servers, and passes the reply back. Both
- * stay as they are. So a call works even if only the other server knows its method.
+ * Forwards RPC calls for another datacenter to one of its servers, and returns the reply. Neither
+ * is modified, so a call works even if only the remote server knows its method.
  */
 import type { Fields } from "../../codec/fields.ts";
 import type { RpcHandler } from "../../rpc/server.ts";
@@ -9,7 +9,7 @@ import type { Cancel } from "../../types/cancel.ts";
 export interface ForwardingOptions {
   /** The datacenter of this server. */
   readonly datacenter: string;
-  /** Rejects with the text that the caller gets. */
+  /** Forwards one call. If it rejects, the error's message is returned to the caller. */
   readonly forward: (datacenter: string, method: string, args: Fields, cancel: Cancel) => ReturnType<RpcHandler>;
 }
 

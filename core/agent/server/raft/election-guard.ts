@@ -21,7 +21,10 @@ import type { RaftServer } from "../../../raft/messages.ts";
 import { majority } from "../../../raft/quorum.ts";
 import type { LogIndex, Millis, NodeId } from "../../../types/ids.ts";
 
-/** With an election, this is less than the minute that Consul's gossip can take for a move. */
+/**
+ * The longest wait for a partition to heal. Even with the election after it, this is shorter than
+ * the minute that Consul's gossip can take to accept a new address.
+ */
 const partitionWaitMax: Millis = 40_000;
 
 export interface ElectionGuardOptions {
@@ -34,7 +37,7 @@ export interface ElectionGuardOptions {
 
 export class ElectionGuard {
   readonly #options: ElectionGuardOptions;
-  /** The last leader, while it is another server that may have gone on without this one. */
+  /** The last leader, if it is another server that may still be running without this one. */
   #followed: NodeId | undefined;
   /** True if a majority has fallen silent since the last leader. It may have elected another. */
   #wasCutOff = false;
@@ -58,14 +61,17 @@ export class ElectionGuard {
     this.#wasCutOff ||= this.#isMajoritySilent();
   }
 
-  /** Called when the process of another server has ended. After a silence, nobody knows when. */
+  /**
+   * Called when another server's process has exited. If that server was silent before, the time of
+   * its exit is unknown.
+   */
   onGone(peer: NodeId): void {
     if (peer === this.#followed && this.#options.peers.silenceOf(peer) === undefined) this.#followed = undefined;
   }
 
-  /** Returns whether this server may ask for, give and count votes with another one. */
+  /** Whether this server may exchange votes with `peer`, and count its vote. */
   admits(peer: NodeId): boolean {
-    // Its vote has overtaken the report of its log, which comes over another connection.
+    // The peer's vote arrived before the report about its log, which uses another connection.
     if (this.#options.peers.reportOf(peer)?.isLoaded === false) return false;
     const reason = this.#reasonAgainst(peer);
     if (reason === undefined) return true;
@@ -74,7 +80,7 @@ export class ElectionGuard {
     return false;
   }
 
-  /** Says why a voter is not admitted, and what ends that. Undefined if all are. */
+  /** Explains why a voter is excluded, and what resolves that. Undefined if none is excluded. */
   get rejectReason(): string | undefined {
     return this.#voters()
       .map((id) => this.#reasonAgainst(id))
@@ -98,7 +104,10 @@ export class ElectionGuard {
     return undefined;
   }
 
-  /** At its old address, it may be a first voter that no entry has reached yet. */
+  /**
+   * Only a new address is suspicious: at its old one, an empty voter may be an initial member that
+   * has not received any entry yet.
+   */
   #isEmptyAtNewAddress(peer: NodeId): boolean {
     const { peers, raft } = this.#options;
     const report = peers.reportOf(peer);

@@ -3,8 +3,8 @@
  * are validated before they are proposed.
  *
  * The server must stop. It cannot skip the entry by itself: the command may have changed part of
- * the state, and another server may have applied it without an error. An operator who has seen all
- * servers lists the entry in `raft_skip_entries`. They then replay their logs without it.
+ * the state, and another server may have applied it without an error. After checking all servers,
+ * an operator lists the entry in `raft_skip_entries`. They then replay their logs without it.
  */
 import { validateCommand } from "../../../catalog/model/validate-command.ts";
 import { tryDecodeZeroCopy } from "../../../codec/cbor.ts";
