@@ -83,7 +83,9 @@ export class AgentContainer {
     });
   }
 
-  /** A token stands for the first plugin with its name, and built-in ones come first. */
+  /**
+   * An injection token refers to the first plugin with that name, and built-in plugins come first.
+   */
   #resolvePlugins(plugins: readonly AgentPlugin[]): readonly AgentPlugin[] {
     const seen = new Set<string>();
     return plugins.flatMap((plugin) => {
@@ -96,7 +98,7 @@ export class AgentContainer {
     });
   }
 
-  /** The container cannot hold `undefined`, so each value is in a box. */
+  /** The container cannot hold `undefined`, so each value is wrapped in an object. */
   #provide(token: string, value: unknown): void {
     this.#defaults.register(token, { useValue: { value } });
   }

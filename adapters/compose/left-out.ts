@@ -32,7 +32,7 @@ export const features = [
   "watches",
 ] as const;
 
-/** For a feature, the one that it cannot work without. */
+/** Maps a feature to another feature that it depends on. */
 const dependencies: Partial<Record<Feature, Feature>> = { "kubernetes-sync": "auto-join" };
 
 /** The top-level keys of the configuration that belong to a feature. */
@@ -42,7 +42,10 @@ const sectionKeys: Partial<Record<Feature, string>> = {
   "snapshot-schedule": "snapshot_schedule",
 };
 
-/** These are on by default, or with `-dev`. Only the user's own setting should be an error. */
+/**
+ * Settings that are enabled by default or by `-dev`. They are turned off for a left-out feature, so
+ * that only an explicit setting causes an error.
+ */
 const defaultsWhenLeftOut: Partial<Record<Feature, readonly [key: string, value: boolean | number]>> = {
   connect: ["connect.enabled", false],
   dns: ["ports.dns", -1],

@@ -42,7 +42,7 @@ export async function loadPluginCommands(
   const paths = (runtime.host.env["CONSUL_CLI_PLUGINS"] ?? "").split(delimiter).filter(Boolean);
   for (const path of paths) {
     try {
-      // A relative path or the name of a package would run code from any directory that one is in.
+      // A relative path or a package name would run code from whatever the working directory is.
       if (!isAbsolute(path)) throw new Error(`"${path}" is ignored, because it is not an absolute path`);
       const loadedPlugins = commands.map(({ plugin }) => plugin);
       commands.push(...(await load([path])).filter(({ plugin }) => !loadedPlugins.includes(plugin)));
@@ -140,7 +140,10 @@ function nextInterruption({ host }: CliContext): Promise<number> {
   });
 }
 
-/** A runtime exits with 0 if nothing is left that could settle the command's promise. */
+/**
+ * Rejects if the event loop runs empty while the command is pending. The runtime would otherwise
+ * exit with 0.
+ */
 function whenStalled(): Promise<never> {
   return new Promise((_, reject) =>
     process.once("beforeExit", () => reject(new Error("the command's promise has never settled"))),

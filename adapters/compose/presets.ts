@@ -7,7 +7,10 @@ import type { AnyPlugin } from "../../core/plugin/host.ts";
 import type { BuildFlags } from "../../core/types/build-flags.ts";
 import type { Preset } from "./embed.ts";
 
-/** In the order in which they start. A loader gives false if `consul build` has left it out. */
+/**
+ * The plugins' loaders, in start order. One returns false if `consul build` has left its plugin
+ * out.
+ */
 // biome-ignore format: one line for each plugin
 const loaders: Readonly<Record<string, () => Promise<AnyPlugin | false>>> = {
   telemetry: async () => !(globalThis as BuildFlags).PROCONSUL_WITHOUT_TELEMETRY && (await import("../../plugins/telemetry/plugin.ts")).telemetryPlugin,

@@ -45,8 +45,8 @@ import type { AgentPlugin, PreparedPlugins } from "./user-plugins.ts";
 
 const gracefulLeaveMax: Millis = 15_000;
 /**
- * If stopping takes longer than this after another signal, it hangs. Shells and process managers
- * often send the same signal twice.
+ * A shutdown counts as hung if it takes longer than this after a second signal. It is not 0,
+ * because shells and process managers often send the same signal twice.
  */
 const forcedStopMax: Millis = 300;
 
@@ -80,7 +80,9 @@ export function runAgent(options: RunAgentOptions): Promise<number> {
   });
 }
 
-/** Root has often copied the files, or has started the agent once before. */
+/**
+ * Adds advice to a permission error. Often root has copied the files, or has run the agent before.
+ */
 function withRemedy(reason: string): string {
   if (!reason.endsWith(": permission denied")) return reason;
   return reason.endsWith("bind: permission denied")
@@ -122,7 +124,8 @@ async function run(given: RunAgentOptions, output: AgentOutput): Promise<number>
     return code;
   };
 
-  // Loading has left garbage. Later, a full collection would hold up clients and heartbeats.
+  // Collect the garbage from loading now. Later, a full collection would delay clients and
+  // heartbeats.
   runtime.releaseMemory?.();
   let running: Agent | undefined;
   const states = new SystemdNotifier(host, log);
@@ -194,8 +197,8 @@ async function preparePlugins(
 }
 
 /**
- * Receives signals from the first moment on. If one that ends the agent comes during the start, it
- * takes effect after it. SIGHUP has no effect until then, as a starting agent reads its
+ * Handles signals from the very start. A termination signal during startup takes effect once
+ * startup has finished. SIGHUP is ignored until then, because a starting agent reads its
  * configuration anyway.
  */
 function followSignals(
@@ -276,7 +279,7 @@ async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): 
   return agent;
 }
 
-/** Undefined when the stop failed, or was not over soon after another signal. */
+/** Runs `stop`. Returns undefined if it fails, or does not finish soon after another signal. */
 async function untilForced(
   { host, clock, logger }: RunAgentOptions["runtime"],
   stop: () => Promise<number>,
@@ -409,14 +412,14 @@ async function writePidFile(host: Host, path: string): Promise<void> {
   }
 }
 
-/** Severities of syslog by the level that a line names. Consul 1.8 gives every line 5. */
+/** The syslog severity of each log level. Consul 1.8 uses 5 for every line. */
 const severities: Readonly<Record<string, number>> = { TRACE: 7, DEBUG: 6, INFO: 5, WARN: 4, ERROR: 3 };
 const severityOfOthers = 5;
 const levelInLine = /^(?:\{"@level":"|\S+ \[)(\w+)/;
 
 /**
- * Sends the log to the machine's log daemon as well, if the configuration says so. If the daemon is
- * away, its lines are lost, and the agent says so once.
+ * Sends the log to the machine's log daemon as well, if the configuration says so. While the daemon
+ * is unavailable, its lines are lost, and the agent reports that once.
  */
 function followBySyslog(
   config: AgentConfig,

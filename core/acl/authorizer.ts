@@ -39,11 +39,14 @@ export interface Permission {
   readonly action: Action;
   /** Absent for the resources without names. Case matters only for keys and events. */
   readonly name?: string;
-  /** The caller did not give the name. A denial shows it only to a caller who may read it. */
+  /**
+   * Set if the name comes from stored data and not from the request. A denial then shows it only to
+   * a caller that may read it.
+   */
   readonly isStored?: true;
   /**
-   * The name goes into a service's certificate, so a rule must also have it in this spelling.
-   * Proxies compare it exactly, and "WEB" would get around an intention that denies "web".
+   * Set if the name goes into a service's certificate, so a rule must also match its case. Proxies
+   * compare names exactly, and "WEB" would bypass an intention that denies "web".
    */
   readonly isIdentity?: true;
 }
@@ -65,11 +68,17 @@ export interface Decision {
   readonly rule: Rule | undefined;
 }
 
-/** Merged rules and a default policy. Immutable: other permissions are another `Authorizer`. */
+/**
+ * Merged rules and a default policy. It is immutable, so changed permissions need a new
+ * `Authorizer`.
+ */
 export interface Authorizer {
   /** A digest of the rules and the default policy, the same at every agent; "" without ACLs. */
   readonly id: string;
-  /** The exact rule decides, else the longest prefix, else the default. Fit for each row. */
+  /**
+   * Whether the action is allowed. An exact rule takes precedence, then the longest prefix, then
+   * the default policy. Fast enough to call for every row.
+   */
   allows(resource: Resource, action: Action, name?: string): boolean;
   /** True if `allows` holds for every name that begins with `prefix`, so no row needs a check. */
   allowsAll(resource: Resource, action: "read" | "list", prefix?: string): boolean;

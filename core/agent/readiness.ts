@@ -26,7 +26,10 @@ export class Readiness {
     this.#isStopping = true;
   }
 
-  /** Never rejects. Callers at the same time share one request to the servers. */
+  /**
+   * Returns why the agent is not ready, or undefined if it is. Never rejects. Concurrent callers
+   * share one request to the servers.
+   */
   async notReadyReason(): Promise<string | undefined> {
     if (this.#isStopping) return "the agent is shutting down";
     this.#pending ??= withTimeout(this.#clock, readinessTimeout, this.#role.notReadyReason())

@@ -14,7 +14,9 @@ export const turnMax: Millis = 2;
 
 // ---- Reads
 
-/** Answers up to this size are short: they are evaluated and rendered within a few milliseconds. */
+/**
+ * Results up to this size are evaluated and encoded in a single turn, within a few milliseconds.
+ */
 export const singleTurnRowsMax = 2000;
 export const singleTurnBytesMax = 1024 * 1024;
 export const singleTurnGatewayLinksMax = 500;
@@ -22,21 +24,21 @@ export const singleTurnGatewayLinksMax = 500;
 /** A list whose encoding is larger is not held, but streamed (core/api/large-results.ts). */
 export const heldResponseBytesMax = 16 * 1024 * 1024;
 
-/** An answer with the changes after a cursor ends at this size. A slow reader holds on to it. */
+/** The maximum size of one page of changes. A slow reader keeps the page in memory. */
 export const changesPageBytes = 4 * 1024 * 1024;
 
-/** The names in one match of intentions. */
+/** The maximum number of names in one intention match request. */
 export const intentionMatchNamesMax = 64;
 
-/** Room for trees of keys. `bytes` counts all values together. */
+/** Limits for KV subtrees. `bytes` counts all values together. */
 export interface KvTreeLimits {
   readonly rows: number;
   readonly bytes: number;
 }
 
 /**
- * The trees that a transaction may read if it does not write. It could name the whole table 64
- * times.
+ * The limit for the subtrees that a read-only transaction reads. Without it, one transaction could
+ * read the whole table 64 times.
  */
 export const readTxnTreesMax: KvTreeLimits = { rows: 1_000_000, bytes: 256 * 1024 * 1024 };
 
@@ -61,8 +63,9 @@ export const jsonBodyLimits: JsonLimits = { values: 50_000, fields: 8000 };
 export const smallObjectFieldsMax = 64;
 
 /**
- * The levels of free-form data, such as the `Config` of a proxy. With the answer around it, it must
- * fit the wire's depth, or no client agent could read a list that holds it.
+ * The maximum nesting depth of free-form data, such as a proxy's `Config`. Together with the
+ * enclosing response, it must fit the wire format's depth limit, or no client agent could read a
+ * list that contains it.
  */
 export const freeFormDepthMax = 16;
 
@@ -70,7 +73,7 @@ export const freeFormDepthMax = 16;
 
 export interface StepLimits {
   readonly steps: number;
-  /** The most that may be spent without a pause. */
+  /** The maximum number of steps without yielding to the event loop. */
   readonly stepsAtOnce: number;
 }
 
@@ -78,7 +81,7 @@ export interface StepLimits {
 const stepsAtOnce = 2_000_000;
 /** About a second, in turns. */
 export const multiTurnFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOnce };
-/** For short answers, which are evaluated in a single turn. */
+/** The limits for filtering a small result, which is evaluated in a single turn. */
 export const singleTurnFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
 /** For the filters of a user event, which every agent applies to each of its services. */
 export const eventFilterLimits: StepLimits = { steps: 4_000_000, stepsAtOnce };
@@ -97,11 +100,13 @@ export const regexpExpandedPartsMax = 32_000;
 
 // ---- Prepared queries
 
-/** One query as JSON. Anybody who knows a session may create queries for it. */
+/**
+ * The maximum length of a query as JSON. Anyone who knows a session's ID may create queries for it.
+ */
 export const preparedQueryJsonLengthMax = 16 * 1024;
-/** They all end with the entry that ends the session. */
+/** Bounded because the log entry that invalidates a session also deletes all of its queries. */
 export const preparedQueriesPerSessionMax = 64;
-/** A name that is stored or asked for. Twice the longest name in DNS. */
+/** The maximum length of a stored or requested name: twice the longest DNS name. */
 export const preparedQueryNameLengthMax = 512;
 /** The expression of a template is compiled at once, before the writer's permissions are known. */
 export const queryRegexpLengthMax = 1024;
@@ -119,7 +124,7 @@ export const tokenRulesCharactersMax = 4 * 1024 * 1024;
 export const aclIdentityCharacterCost = 256;
 /** The rules of a token up to this size are compiled without a pause. */
 export const singleTurnAclRulesLengthMax = 4096;
-/** Different sets of longer rules that wait to be compiled. */
+/** The maximum number of distinct larger rule sets that are queued for compilation. */
 export const pendingAclCompilationsMax = 4096;
 
 // ---- Entries of the log. Numbers alone bound them, never time or memory, because every server and
@@ -127,7 +132,7 @@ export const pendingAclCompilationsMax = 4096;
 
 /** The trees that a transaction may read if it also writes. They are read while it is applied. */
 export const writeTxnTreesMax: KvTreeLimits = { rows: singleTurnRowsMax, bytes: 8 * 1024 * 1024 };
-/** Services, checks and locks that go with what a transaction deletes. About 50 ms. */
+/** The services, checks and locks that one transaction may delete by cascade. About 50 ms. */
 export const cascadedDeletesPerTxnMax = 5000;
 /** The work for one discovery chain. A route, split or failover target takes about five steps. */
 export const chainStepsMax = 5000;
@@ -136,7 +141,7 @@ export const splitterDepthMax = 16;
 export const chainRevalidationStepsMax = 50_000;
 /** Checks in one registration. */
 export const checksPerRegistrationMax = 1000;
-/** The keys of a check repeat the names of its node and service. For all checks of one entry. */
+/** The total length of the node and service names in the index keys of one entry's checks. */
 export const checkKeyNamesTotalLengthMax = 1024 * 1024;
 /** The intentions of one destination, which one entry replaces. */
 export const intentionsPerDestinationMax = 1000;
@@ -147,21 +152,25 @@ export const lockReleasesPerLogEntryMax = 500;
 export const rowDeletesPerLogEntryMax = 100;
 /** Deleted trees whose keys are remembered one by one. A larger tree is a single change. */
 export const itemizedTreeDeleteMax: KvTreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };
-/** Old changes, and old versions, that one entry forgets after their limit was lowered. */
+/** How many old changes and key versions one log entry prunes after their limit was lowered. */
 export const historyPrunedPerLogEntryMax = 10_000;
 /**
- * The cache keeps so many watched answers, and as many fetched ones (docs/reference/cache.md).
+ * The agent cache keeps this many watched results, and as many fetched ones
+ * (docs/reference/cache.md).
  */
 export const cacheEntriesMax = 2048;
 export const cacheBytesMax = 64 * 1024 * 1024;
-/** A watched question with its secret. A server holds it for days after its caller has left. */
+/**
+ * The maximum length of a watched query with its token. A server may hold it for days after the
+ * caller has disconnected.
+ */
 export const cacheKeyLengthMax = 4096;
 
 /** A larger change is not remembered, because it must fit into one frame of a snapshot. */
 export const changeBytesMax = 16 * 1024 * 1024;
 /** The most versions that can be kept of one key. They are read in one turn. */
 export const versionsPerKeyMax = 1000;
-/** The largest memory that can be configured. Each snapshot copies a pointer for each row. */
+/** The largest configurable retention. Each snapshot copies one pointer for each retained row. */
 export const retainedChangesMax = 1_000_000;
 export const retainedHistoryBytesMax = 512 * 1024 * 1024;
 /** Each write of a key is compared with all prefixes that have their own number of versions. */
@@ -172,7 +181,7 @@ export const historyPrefixLengthMax = 1024;
 export const memoryFullCheckOutputMax = 128;
 
 /**
- * The size of a file of the write-ahead log. Segments are small, so that few entries are left of
- * those that a snapshot already holds: at a start, all segments are read.
+ * The size of a segment of the write-ahead log. All segments are read at startup, so they are
+ * small, to retain few entries that a snapshot already covers.
  */
 export const walSegmentBytes = 4 * 1024 * 1024;

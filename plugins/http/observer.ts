@@ -14,11 +14,11 @@ export interface RoutedTarget {
   readonly rawQuery: string;
 }
 
-/** Clients could send any number of other methods. */
+/** Only these methods are counted by name, because clients could send any number of others. */
 const knownMethods = ["GET", "PUT", "POST", "DELETE", "HEAD", "OPTIONS", "PATCH"];
 const noRoute = "(no route)";
 
-/** These routes use POST only because their question needs a body. */
+/** These routes use POST only because their query needs a body. */
 const readOnlyRoutes: ReadonlySet<string> = new Set([
   "/v1/acl/rules/translate",
   "/v1/acl/templated-policy/preview/",
@@ -27,7 +27,7 @@ const readOnlyRoutes: ReadonlySet<string> = new Set([
   "/v1/internal/acl/authorize",
 ]);
 
-/** They take as long as the caller or the configuration says. */
+/** Routes that wait by design, for a time that the caller or the configuration chooses. */
 const waitingRoutes: ReadonlySet<string> = new Set(["/debug/pprof/", "/v1/agent/debug/", "/v1/agent/leave"]);
 const blockingParameters = ["index", "hash", "wait"];
 
@@ -57,7 +57,10 @@ export class RequestObserver {
     return isWrite(method, route) ? this.#requests.beginWrite(secret) : undefined;
   }
 
-  /** Takes no object, because every read calls it. `begun` and `now` are monotonic. */
+  /**
+   * Reports a finished request. It has positional parameters to avoid an allocation on every read.
+   * `begun` and `now` are monotonic times.
+   */
   onFinished(
     request: DirectRequest,
     operation: string,
@@ -105,7 +108,10 @@ function errorCodeOfStatus(status: number): string | undefined {
 
 /** In the legacy ACL API, the ID of a token is its secret. The other routes have no name. */
 const routesWithSecret = /^\/v1\/acl\/(?:$|destroy\/|info\/|clone\/|rules\/translate\/)/;
-/** The ID of a session or query can grant access. Secrets get pasted in place of the other two. */
+/**
+ * A session or query ID can grant access. Users also paste secrets by mistake in place of the ID of
+ * a token or an invite.
+ */
 const routesWithSensitiveId = /^\/v1\/(?:session\/(?:destroy|renew|info)|query|acl\/token|operator\/invites)\/$/;
 const suffixAfterId = /\/(?:clone|execute|explain)$/;
 /** Anything else after /v1/agent/token/ may be the secret itself. */

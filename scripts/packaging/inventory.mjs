@@ -1,4 +1,4 @@
-// Lists the code of others that our files contain. The licence notices and the SBOM are made from
+// Lists the third-party code in the released files. The licence notices and the SBOM are made from
 // these lists. Every function throws if a component has no licence text.
 //
 // A component is { name, version, license, text, source, isNpm, parts }. `license` is an SPDX
@@ -76,7 +76,7 @@ function embeddedPackages(file) {
 
 /**
  * The runtime and the libraries in an executable. It searches the bytes, because a file for another
- * CPU architecture cannot be asked.
+ * CPU architecture cannot be run.
  */
 export function componentsOfExecutable(executable) {
   const content = executable.toString("latin1");

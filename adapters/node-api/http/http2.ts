@@ -26,17 +26,19 @@ import { headersObject, NodeStream, ServerStream } from "./http2-stream.ts";
 const http2 = lazyBuiltin<typeof import("node:http2")>("node:http2");
 const nodeStream = lazyBuiltin<typeof import("node:stream")>("node:stream");
 
-/** The runtime refuses streams beyond this, and counts the unsent pieces of answers in it. */
+/** The runtime refuses new streams above this memory limit, which includes unsent response data. */
 const sessionMegabytesMax = 512;
 /** The memory of a session, of a stream with a request that waits, and of one of its headers. */
 const sessionBytes = 96 * 1024;
 const streamBytes = 16 * 1024;
 const headerBytes = 128;
-/** A connection ends when its refused streams have cost so much more than its accepted ones. */
+/**
+ * A connection is closed when its refused streams have cost this much more than its accepted ones.
+ */
 const refusedBytesMax = 8 * 1024 * 1024;
 /**
- * The most time in which a session takes no input although it could write. After some malformed
- * frames, Node's session stops reading for ever, and reports no error.
+ * How long a session may stop reading input although it is able to write. After some malformed
+ * frames, Node's session stops reading forever, without reporting an error.
  */
 export const stallTimeout: Millis = 3_000;
 /** The turns of the event loop that a runtime gets to report a request. */
@@ -56,7 +58,7 @@ class ServerSession implements Http2Session {
   readonly closed: Promise<Error | undefined>;
   readonly #link: Link<NodeSession>;
   readonly #options: Http2ServeOptions;
-  /** Answers go on for a moment after their streams were reset. */
+  /** The number of running handlers. They keep running briefly after their streams are reset. */
   #activeRequests = 0;
   readonly #account: ConnectionAccount;
   /** The streams with a body, by their IDs. */
@@ -152,7 +154,7 @@ class ServerSession implements Http2Session {
     this.#account.give(cost);
   }
 
-  /** A reset needs no window, so the client cannot make it wait. */
+  /** Refuses with a reset, which is exempt from flow control, so the client cannot delay it. */
   #refuse(stream: ServerStream, cost: number): void {
     stream.reset(http2().constants.NGHTTP2_REFUSED_STREAM);
     this.#countRefused(cost);
@@ -202,7 +204,7 @@ class ClientSession implements Http2Client {
 interface Pacing {
   readonly clock: Clock;
   readonly turns: SharedTurns;
-  /** Only a server has these. */
+  /** `meter` and `charge` are set only for server sessions. */
   readonly meter?: FrameFloodDetector;
   readonly charge?: (length: number) => void;
 }
@@ -256,7 +258,7 @@ class Link<Session extends NodeSession> {
     stream.cancel.addEventListener("abort", () => this.#streams.delete(stream));
   }
 
-  /** Ends the session, because the peer has broken a rule. */
+  /** Closes the session because the peer has violated the protocol. */
   fail(reason: string): void {
     if (this.#isClosing) return;
     this.#error ??= new AgentError("connection-closed", { message: `http2: ${reason}` });
@@ -302,7 +304,7 @@ class Link<Session extends NodeSession> {
           charge?.(length);
           if (!this.#isClosing && !this.#duplex.push(bytes.subarray(at, at + length))) await this.#wanted();
           at += length;
-          // A peer that does not read must not make answers to its pings pile up.
+          // Wait for the peer to read, so that acknowledgements of its pings cannot pile up.
           await this.#drained;
           // A runtime may put the work for these frames off until the current turn ends.
           if (at < bytes.length || turns.over) await turns.next(host);
@@ -338,7 +340,10 @@ class Link<Session extends NodeSession> {
     }
   }
 
-  /** Closing at once could reset the connection before the peer has read why. */
+  /**
+   * Closes after a short delay, because an immediate close could reset the connection before the
+   * peer has read the reason.
+   */
   async #end(): Promise<void> {
     if (this.#isClosing) return;
     this.#isClosing = true;

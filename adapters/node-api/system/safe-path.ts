@@ -20,14 +20,16 @@ const timers = lazyBuiltin<typeof import("node:timers/promises")>("node:timers/p
 /** Linux's O_PATH. Such a descriptor refers to a file of any kind, without opening it. */
 const pathOnlyFlag = 0o1000_0000;
 const othersWrite = 0o022;
-/** In such a directory, as in /tmp, only the owner of an entry can replace it. */
+/**
+ * The sticky bit. In a directory that has it, such as /tmp, only an entry's owner can replace it.
+ */
 const sticky = 0o1000;
-/** As in Linux. */
+/** The maximum number of symbolic links in one path, as in Linux. */
 const linksMax = 40;
 /** Twice the longest step of the kernel's clock for file times. */
 const fileTimeStepMillis = 20;
 
-/** Replaces the path that the caller has asked for, until `close`. */
+/** A path to use instead of the requested one. It is valid until `close`. */
 export interface SafePath {
   readonly path: string;
   /** Never rejects. */
@@ -118,7 +120,7 @@ export function reopeningPath(descriptor: number, path: string): string {
   return isRoot() && canPin() ? descriptorPath(descriptor) : path;
 }
 
-/** Not remembered, because an application may give up root after its start. */
+/** Not cached, because an application may drop root privileges after startup. */
 function isRoot(): boolean {
   return isGranted({ name: "sys", kind: "uid" }) && process.geteuid?.() === 0 && isGranted({ name: "read", path: "/" });
 }
@@ -135,9 +137,9 @@ function descriptorPath(descriptor: number): string {
 }
 
 interface Entry {
-  /** For system calls. */
+  /** The path to pass to system calls. */
   readonly path: string;
-  /** For messages. */
+  /** The path to show in error messages. */
   readonly shownPath: string;
   /** Undefined if nothing has this name. */
   readonly stats: Stats | undefined;
@@ -278,7 +280,8 @@ async function readUnchangedLink(path: string, { stats, shownPath }: ExistingEnt
 function requireOwnName({ stats, directory, shownPath }: Entry): void {
   if (stats === undefined || directory === undefined || !isReplaceable(directory, undefined)) return;
   if (stats.isFIFO() && stats.uid !== 0) throw refusal(`${shownPath} is a pipe of user ${stats.uid}`);
-  // With this setting, users can link only their own files, so the link is probably a backup's.
+  // With the kernel's hard link protection, users can link only their own files, so the link
+  // probably belongs to a backup.
   const mayBeForeign = !stats.isDirectory() && stats.nlink > 1 && (stats.uid === 0 || stats.uid !== directory.uid);
   if (mayBeForeign && !isKernelProtectionOn("protected_hardlinks"))
     throw refusal(`${shownPath} is a hard link that another user may have created`);

@@ -1,6 +1,6 @@
 /**
  * Resolves secrets by asking servers: on a client, and in a datacenter that has no copy of the
- * tokens. An answer holds for the shortest TTL of the records in it.
+ * tokens. A result is cached for the shortest TTL of the records in it.
  *
  *   no server answers              the token is cached       it is not
  *   extend-cache, async-cache      its permissions go on     denied
@@ -32,17 +32,24 @@ import { secretCharactersMax, TokenSecretCache } from "./secret-map.ts";
 const knownMax = 8192;
 const policiesMax = 4096;
 const unknownMax = 1024;
-/** Short, because a token may be made with a secret that its user has already tried. */
+/**
+ * How long an unknown secret is cached. It is short, because a token may be created later with a
+ * secret that a client has already tried.
+ */
 const unknownTtlMax: Millis = 1000;
-/** Applies only to secrets that are not cached, so that guesses cannot lock known tokens out. */
+/**
+ * The maximum number of concurrent lookups. It applies only to uncached secrets, so that a flood of
+ * guessed secrets cannot lock out known tokens.
+ */
 const lookupsMax = 512;
-/** Longer than servers hold a call during an election by default. */
+/** Exceeds the default time for which servers hold a call during an election. */
 const lookupTimeout: Millis = 10_000;
 const watchPeriod: Millis = 1000;
 
 /**
- * "up": a server answers lookups, or says that they are too many. "down": none can answer them, for
- * a reason other than load. "unknown": either may be true, as when a connection is closed at once.
+ * "up": a server responds to lookups, or rate-limits them. "down": no server can respond, for a
+ * reason other than load. "unknown": either may be true, for example if a connection is closed
+ * immediately.
  */
 export type ServerAvailability = "up" | "down" | "unknown";
 
@@ -50,7 +57,7 @@ export interface RemoteResolverOptions extends CallerFactoryOptions {
   readonly metrics: Metrics;
   /** Resolves with undefined if the secret belongs to no token that is valid in this datacenter. */
   readonly fetch: (secret: string) => Promise<TokenWithRolesAndPolicies | undefined>;
-  /** Asks the servers behind `fetch`, in bounded time. Never rejects. */
+  /** Probes the servers that `fetch` uses, with a timeout. Never rejects. */
   readonly checkAvailability: () => Promise<ServerAvailability>;
   /** Returns why no server can be reached, if known. It explains a lookup that times out. */
   readonly outageCause?: () => AgentError | undefined;
@@ -60,7 +67,7 @@ interface Entry {
   readonly caller: Caller;
   readonly ttl: Millis;
   freshUntil: Millis;
-  /** True if overload kept the last lookup from an answer. */
+  /** True if the last lookup failed because of overload. */
   wasOverloaded?: boolean;
 }
 
@@ -108,15 +115,18 @@ export class RemoteResolver implements Resolver {
     return caller;
   }
 
-  /** Notices a change within the TTL and a second. */
+  /**
+   * Calls `onChange` when the caller's permissions change, within the token's TTL plus one second.
+   */
   watch(caller: Caller, onChange: () => void): () => void {
     if (caller.grants !== undefined) return this.#watches.watch(caller, onChange);
-    // These permissions stand in for a token that is not known yet, so only asking again can tell.
+    // These are fallback permissions for an unresolved token, so only another lookup can detect a
+    // change.
     const timer = this.#options.clock.after(Math.max(this.#options.config.acl.tokenTtl, watchPeriod), onChange);
     return () => timer.cancel();
   }
 
-  /** Each check plans the next one, so the checks end with the last watch. */
+  /** Each check schedules the next one, so checking stops when the last watch is removed. */
   #holds({ accessor, authorizer, grants }: Caller): boolean {
     this.#nextCheck ??= this.#options.clock.after(watchPeriod, () => {
       this.#nextCheck = undefined;
@@ -126,7 +136,7 @@ export class RemoteResolver implements Resolver {
     return current?.accessor === accessor && current.authorizer.id === authorizer.id;
   }
 
-  /** Returns the cached caller, however old it is. */
+  /** Returns the cached caller even if it is stale, and refreshes a stale one in the background. */
   #refreshBehind(secret: string): Caller | undefined {
     const entry = this.#entryOf(secret);
     // A lookup that fails removes the entry, and so the next request sees the error.
@@ -168,7 +178,7 @@ export class RemoteResolver implements Resolver {
     const { token, roles, policies } = grants;
     const interned = { token, roles, policies: policies.map((policy) => this.#intern(policy)) };
     const compiled = this.#callers.now(interned, this.#known.get(secret)?.caller);
-    // The old permissions must not go on while the new ones are compiled, or if that fails.
+    // The old permissions must not stay in effect while the new ones compile, or if that fails.
     if (compiled === undefined) this.#forget(secret);
     const caller = compiled ?? (await this.#callers.of(interned));
     const ttl = Math.min(tokenTtl, policies.length > 0 ? policyTtl : tokenTtl, roles.length > 0 ? roleTtl : tokenTtl);
@@ -194,7 +204,7 @@ export class RemoteResolver implements Resolver {
   }
 
   /**
-   * Prolongs the entry by its TTL, unless overload has caused two failures in a row. During an
+   * Extends the entry by its TTL, unless overload has caused two failures in a row. During an
    * outage, the request does not wait for the check of the servers.
    */
   async #extend(entry: Entry, cause: AgentError): Promise<boolean> {
@@ -217,7 +227,7 @@ export class RemoteResolver implements Resolver {
     return this.#availability;
   }
 
-  /** The anonymous token is missing until the first leader has made it. */
+  /** The anonymous token is missing until the first leader has created it. */
   #withoutToken(secret: string): Caller {
     if (secret !== anonymousToken.secret) throw unknownTokenError();
     return this.#callers.withoutRules(this.#options.config.acl.defaultPolicy);
@@ -233,7 +243,10 @@ export class RemoteResolver implements Resolver {
     if (before !== undefined && before.caller.authorizer.id !== entry?.caller.authorizer.id) this.#watches.check();
   }
 
-  /** Keeps one object for each version of a policy, because parsed rules hang on the object. */
+  /**
+   * Keeps one object for each version of a policy, because parsed rules are cached by object
+   * identity.
+   */
   #intern(policy: PolicyRecord): PolicyRecord {
     const known = this.#policies.get(policy.id);
     const interned = known !== undefined && deepEqual(known, policy) ? known : policy;

@@ -5,8 +5,9 @@
  *   write preface, SETTINGS ──► read frames: answer SETTINGS and PING, return the others
  *
  * The port `Http2` is not used, because any service can name the server of a check, and that server
- * could then end the agent. In Bun 1.4, HEADERS on stream 2 followed by GOAWAY throw an error that
- * no listener of node:http2 can catch. Deno 2.9 also loses a response that arrives with a GOAWAY.
+ * could then crash the agent. In Bun 1.4, HEADERS on stream 2 followed by GOAWAY throw an error
+ * that no listener of node:http2 can catch. Deno 2.9 also loses a response that arrives with a
+ * GOAWAY.
  */
 import { decodeHeaders, encodeHeaders, type Header } from "../../codec/hpack.ts";
 import { ValueReader } from "../../codec/value-stream.ts";
@@ -33,10 +34,10 @@ const withPriority = 0x20;
 const frameHeadBytes = 9;
 /** A peer must not send longer frames unless it is allowed to. */
 const frameBytesMax = 16_384;
-/** The peer may send this much of a response without being told to go on. */
+/** The initial flow-control window: how much of a response the peer may send without an update. */
 const responseBytesMax = 65_535;
 /**
- * The most that is read from a connection, with all frames that are no response. Otherwise a peer
+ * The maximum number of bytes read from a connection, including control frames. Otherwise a peer
  * could keep this agent busy with settings and pings until the check times out.
  */
 const receivedBytesMax = 2 * responseBytesMax;

@@ -18,7 +18,7 @@ import type { Millis } from "../../types/ids.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import { isRemoteDatacenterOutage } from "./calls.ts";
 
-/** Longer than a busy server lets a TLS handshake wait (limits/unauthenticated.ts). */
+/** Exceeds the time for which a busy server delays a TLS handshake (limits/unauthenticated.ts). */
 const probeTimeout: Millis = 5000;
 const unusedSecret = "00000000-0000-0000-0000-000000000000";
 
@@ -29,7 +29,9 @@ export interface AvailabilityOptions {
   readonly datacenter: string;
 }
 
-/** Never rejects. Without any address, the servers are down. */
+/**
+ * Probes whether the servers are available. Never rejects. With no addresses, they count as down.
+ */
 export async function probeAvailability(
   options: AvailabilityOptions,
   addresses: readonly Address[],
@@ -39,7 +41,10 @@ export async function probeAvailability(
   return results.includes("unknown") ? "unknown" : "down";
 }
 
-/** A server that has just gone down ends the first probe, too, by the loss of its connection. */
+/**
+ * Probes again after an unclear result: a server that has just gone down fails the first probe with
+ * a lost connection, as an overloaded one can.
+ */
 async function checkServer(options: AvailabilityOptions, address: Address): Promise<ServerAvailability> {
   const first = await probeServer(options, address);
   return first === "unknown" ? probeServer(options, address) : first;
@@ -70,7 +75,7 @@ async function probeServer({ client, clock, datacenter }: AvailabilityOptions, a
   }
 }
 
-/** Only errors that load cannot cause mean "down". */
+/** Classifies a probe's error. The result is "down" only for errors that overload cannot cause. */
 function availabilityAfter(error: unknown): ServerAvailability {
   if (isUnknownTokenError(error) || hasErrorCode(error, "rate-limited")) return "up";
   if (hasErrorCode(error, "connection-refused") || hasErrorCode(error, "no-leader")) return "down";

@@ -50,24 +50,33 @@ import { SyncWarnings } from "./sync-warnings.ts";
 const fullSyncInterval: Millis = 60_000;
 const retryInterval: Millis = 15_000;
 /**
- * All agents hear of a new leader at once. A random delay keeps them from asking it at the same
- * time.
+ * All agents learn of a new leader at once. A random delay keeps them from syncing with it at the
+ * same time.
  */
 const newsStagger: Millis = 3000;
 /**
- * Every member can forge such news. After this many in a row, an agent compares at most once in
- * `newsStagger` × f.
+ * Any gossip member can forge such an event. After this many in a row, an agent runs at most one
+ * full sync per `newsStagger` × f.
  */
 const newsBurstMax = 5;
-/** A quicker failure, such as a write that is lost with its leader, is no sign of an outage. */
+/**
+ * Only a failure that takes this long suggests an outage. Faster ones, such as a write lost in a
+ * leader change, do not.
+ */
 const slowFailureMin: Millis = 2000;
 const nodesWithoutScaling = 128;
 const callsMax = 8;
-/** The checks of one command: about 70 with short outputs. Far below the limit of a Raft entry. */
+/**
+ * The maximum size of the checks in one command: about 70 with short outputs, and far below the
+ * size limit of a Raft entry.
+ */
 const batchBytesMax = 32 * 1024;
 /** The total size of the checks that are sent with their service. Any others follow in batches. */
 const serviceChecksBytesMax = 256 * 1024;
-/** Servers answer so if a token without node:write removes something that is gone already. */
+/**
+ * The error that servers return if a token without node:write removes something that is already
+ * gone.
+ */
 const alreadyGone = /Unknown (service|check)/;
 
 interface NodeInfo {
@@ -124,12 +133,12 @@ export class AntiEntropy {
   #wantsFull = false;
   #wantsChanges = false;
   #stopped = true;
-  /** False after `stop`, and while a start takes long. */
+  /** Whether requests may wait for a sync. False after `stop`, and during a slow startup. */
   #mayWait = true;
   #pauses = 0;
   /** True from a call of `syncFull` until the next comparison begins. */
   #hasNews = false;
-  /** The earliest time for the comparison that the last news asked for. */
+  /** The earliest time for the full sync that the last `syncFull` call requested. */
   #newsAt: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
@@ -157,7 +166,7 @@ export class AntiEntropy {
     this.#nodeInSync = false;
     this.#accepted = new WeakSet();
     this.#waiters.isOutage = false;
-    // The earliest of many random delays would be about the same at all agents.
+    // Keep the first random delay. The minimum of many would be about the same on all agents.
     if (this.#hasNews) return;
     this.#hasNews = true;
     const { random, clock } = this.#options;
@@ -191,7 +200,7 @@ export class AntiEntropy {
     // An earlier attempt may have failed, and the next one would come too late.
     this.#want(false);
     await this.#waiters.wait(unsent);
-    // The start itself may be waiting, for a plugin that registers one service after another.
+    // Startup itself may be blocked here, by a plugin that registers services one after another.
     if (this.#stopped) this.#mayWait = false;
   }
 
@@ -219,7 +228,7 @@ export class AntiEntropy {
     else this.#wantsChanges = true;
     if (this.#running || this.#pauses > 0) return;
     this.#running = true;
-    // Waits for a turn, so that a service and its checks are sent together.
+    // Defer the sync to a microtask, so that a service and its checks are sent together.
     runInMicrotask(() => void this.#run());
   }
 
@@ -239,7 +248,7 @@ export class AntiEntropy {
         this.#waiters.release(0);
         this.#warnings.onSyncSucceeded();
       } catch (error) {
-        // The end of a pause asks for a full sync, which includes what is left of this one.
+        // Resuming after a pause triggers a full sync, which covers the rest of this one.
         if (error === interrupted) continue;
         if (!isRejection(error) && clock.monotonic() - begun >= slowFailureMin) this.#waiters.isOutage = true;
         this.#waiters.release(latest);
@@ -294,11 +303,10 @@ export class AntiEntropy {
     const { id, address } = this.#options.node();
     this.#isNodeOfOther =
       remote.node !== undefined && remote.node.id !== "" && (remote.node.id !== id || remote.node.address !== address);
-    // Removals stay pending even if the answer lacks their subject, because ACLs may have hidden
-    // it.
+    // Removals stay pending even if the response lacks the record, because ACLs may have hidden it.
     const { removedServices, removedChecks } = this.#state;
     const remoteServices = new NameMap(remote.services.map((service) => [service.id, service]));
-    // A registration that was denied must not keep another's row from being removed as unknown.
+    // A denied registration must not prevent the removal of an unknown row that has the same ID.
     for (const id of remoteServices.keys()) {
       const entry = this.#state.services.get(id);
       const isUnknown = entry === undefined || (entry.inSync && this.#owners.ownerOfService(entry.service) === "other");
@@ -412,7 +420,7 @@ export class AntiEntropy {
     const token = this.#tokenOf(entry);
     const agentToken = this.#tokenOf(undefined);
     let denial = await removeWith(token);
-    // The token may have ended with its service.
+    // The token may have been deleted together with its service.
     if (denial !== undefined && entry !== undefined && token !== agentToken && (await this.#ownerOf(entry)) === "same")
       denial = await removeWith(agentToken);
     removed.delete(id);
@@ -434,7 +442,8 @@ export class AntiEntropy {
 
   #tokenOf(entry: LocalService | LocalCheck | undefined): string {
     const { tokens } = this.#options;
-    // Maintenance that came through another agent has no token, and uses that of its subject.
+    // A maintenance check created through another agent has no token, so it uses that of its
+    // service or node.
     const check = entry?.token === "" && "check" in entry ? entry.check : undefined;
     const isMaintenance = check !== undefined && check.checkId === maintenanceIdOf(check.serviceId);
     const registrant = isMaintenance ? this.#state.services.get(check.serviceId) : entry;
@@ -574,7 +583,8 @@ export class AntiEntropy {
       skipNodeUpdate: this.#nodeInSync,
       service,
       checks: checks.map(({ check: { serviceName: _name, serviceTags: _tags, ...fields } }) => {
-        // An output that was cut within a character must not keep the status out of the catalog.
+        // An output that was truncated in the middle of a character must not keep the status out of
+        // the catalog.
         return { ...fields, output: toWellFormed(fields.output) };
       }),
       now: this.#options.clock.wall(),
@@ -626,13 +636,13 @@ function keyOfCheck({ check }: LocalCheck): string {
   return checkKey(check.checkId);
 }
 
-/** True if one command was invalid or refused. Without a server, all others would fail too. */
+/** Whether the error affects only this command. Other errors, such as an outage, would fail all. */
 function isRejection(error: unknown): error is AgentError {
   if (hasErrorCode(error, "bad-request")) return true;
   return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServersMessage;
 }
 
-/** Returns 1 up to 128 nodes, and one more for each doubling that has begun. */
+/** Returns 1 for up to 128 nodes, plus 1 for each doubling beyond that, rounded up. */
 function scale(nodes: number): number {
   let factor = 1;
   for (let covered = nodesWithoutScaling; covered < nodes; covered *= 2) factor++;

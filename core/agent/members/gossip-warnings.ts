@@ -26,7 +26,7 @@ import type { WarningSink } from "../../warnings/warnings.ts";
 
 /** UDP counts as blocked when this many probes in a row were answered only over TCP. */
 const tcpOnlyInARowMin = 3;
-/** It counts as partly blocked when this many of the recent probes were. */
+/** UDP counts as partly blocked when this many recent probes were answered only over TCP. */
 const tcpOnlyRecentMin = 4;
 /**
  * On average, a member is probed once for each probe of its own. In a large pool, the chance that

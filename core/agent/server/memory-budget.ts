@@ -38,7 +38,7 @@ const stepShare = 0.02;
 const aclReserveShare = 0.1;
 /** From this share of the memory on, a restore collects its own garbage. */
 const restoreCollectionShare = 0.3;
-/** Such a restore promotes at most this share to the old generation between full collections. */
+/** Such a restore forces a full collection whenever memory use has grown by this share. */
 const promotedShare = 0.05;
 /** The time between collections, in multiples of the last one's duration. */
 const urgentSpacing = 5;

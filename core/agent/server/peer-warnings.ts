@@ -39,8 +39,8 @@ const lateMessageMax: Millis = 1000;
 /** For a server that is cut off from a running majority. It is listed before `no-leader`. */
 const majorityUnreachable: WarningType = { ...peerUnreachable, severity: "critical", delay: lastingFailureMin };
 /**
- * Failed connections explain a missing leader only if enough voters run to elect one. The warning
- * then waits until connections that a firewall has silenced have ended, and are listed.
+ * Connection failures explain a missing leader only if enough voters are running to elect one. The
+ * warning is then delayed until connections blocked by a firewall have timed out and been reported.
  */
 const noLeaderDespiteMajority: WarningType = {
   ...noLeader,
@@ -150,7 +150,7 @@ export class PeerWarnings {
 
   #downServers(): readonly Problem[] {
     const { raft, peers, nodeId } = this.#options;
-    // Without a leader, that warning names the missing servers.
+    // Without a leader, the `no-leader` warning already names the missing servers.
     if (raft.leader() === undefined) return [];
 
     const down = raft.servers().filter(({ id }) => id !== nodeId && !peers.isConnected(id) && !this.#isAlive(id));
@@ -166,7 +166,8 @@ export class PeerWarnings {
 
     if (!raft.hasData) {
       const cause = bootstrap.waitReason;
-      // With a subject of its own, this wait does not count against the first election.
+      // A separate subject keeps the wait for the bootstrap from counting as time for the first
+      // election.
       return [
         { type: bootstrapWaiting, cause },
         { type: noLeader, cause, subject: "bootstrap" },

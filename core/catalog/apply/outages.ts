@@ -15,15 +15,21 @@ import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
 import { topics } from "../tables/watch.ts";
 
-/** Beyond this, the oldest are forgotten. Many go at once, because choosing them takes time. */
+/**
+ * The maximum number of outages. Beyond it, the oldest are dropped in batches, because selecting
+ * them is expensive.
+ */
 const outagesMax = 1000;
 const forgottenAtOnce = 100;
-/** For {@link chooseFairly}, whose choice is never forgotten. */
+/** How many outages {@link chooseFairly} selects. Those are never dropped. */
 const protectedSlots = 400;
 const nameLengthMax = 256;
-/** While a service has more instances than this, a later removal decides about its outage. */
+/**
+ * While a service has more instances than this, a removal does not record an outage; a later one
+ * decides.
+ */
 const instancesComparedMax = 16;
-/** The time from the return of a failed node until its agent has compared its services. */
+/** The maximum time from a failed node's return until its agent has synced its services. */
 const firstSyncDelayMax: Millis = 120_000;
 
 export type Removal = Pick<DeregisterCommand, "recordsOutage" | "cause">;
@@ -78,7 +84,7 @@ export function endOutagesOfRecoveredServices(tables: Tables): void {
       for (const one of tables.services.rows(caseInsensitiveKey(node))) endOutageIfHealthy(tables, tables.lastIndex, one);
 }
 
-/** Harmless for a service without one. */
+/** Ends a service's outage. Does nothing if it has none. */
 export function endOutage(tables: Tables, index: LogIndex, service: string): void {
   if (tables.outages.delete(caseInsensitiveKey(service)) !== undefined) tables.bump(topics.outages, index);
 }

@@ -50,8 +50,8 @@ export function awaitsFirstResult(check: CheckStatus): boolean {
 const firstResultDelayMax = 60_000;
 
 /**
- * The milliseconds for which a check may be starting. A limit is needed because Consul holds back a
- * first result that is critical for minutes, and `discard_check_output` hides it for good.
+ * How long a check may count as starting, in milliseconds. A limit is needed because Consul delays
+ * a critical first result for minutes, and `discard_check_output` hides it permanently.
  */
 export const startingTimeMax = ({ Interval }: CheckStatus): number => parseDurationMillis(Interval) + firstResultDelayMax;
 
@@ -73,7 +73,10 @@ const precedence = ["maint", "crit", "starting", "warn"] as const;
 export const instanceState = (checks: readonly CheckState[]): CheckState =>
   precedence.find((state) => checks.includes(state)) ?? "ok";
 
-/** `count` gives the number of the service's instances in a state. DNS returns those that warn. */
+/**
+ * `count` gives the number of the service's instances in a state. Instances with warnings count as
+ * available, because DNS returns them.
+ */
 export function serviceState(count: (state: CheckState) => number, hasOutage = false): ServiceState {
   if (count("crit") > 0) return count("ok") + count("warn") > 0 ? "degraded" : "down";
   // In a crash loop, there is often an instance that is starting.
@@ -105,12 +108,15 @@ export interface RatedInstance<Service, Check> {
   health: CheckState;
   /** The health without the sidecars, which is the one that DNS uses. */
   readonly ownHealth: CheckState;
-  /** Those of its node, its own, and those of its sidecars. */
+  /** The checks of its node, its own checks, and those of its sidecars. */
   readonly checks: Check[];
   readonly sidecars: RatedInstance<Service, Check>[];
 }
 
-/** A proxy whose destination is on the same node is no instance, but a sidecar of that one. */
+/**
+ * Rates a node's instances. A proxy whose destination is on the same node counts as a sidecar of
+ * that instance, and not as an instance itself.
+ */
 export function* rateInstances<Service extends NodeService, Check extends NodeCheck>(
   node: NodeContents<Service, Check>,
 ): Steps<RatedInstance<Service, Check>[]> {

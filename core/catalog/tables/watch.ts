@@ -45,7 +45,7 @@ export const topics = {
   acl: (table: AclTable): Topic => `acl:${table}`,
   /** This topic's index is the reset index for ACL bootstrapping. */
   aclBootstrap: "acl-bootstrap",
-  /** Changes when the retention rules of the KV history change. */
+  /** Changes when the KV history is enabled or disabled for a prefix. */
   historyRules: "kv-history",
   /** Changes when tombstones are added or reaped. */
   tombstones: "tombstones",

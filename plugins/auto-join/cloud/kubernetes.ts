@@ -21,7 +21,9 @@ import { apiServerRequest } from "./kubeconfig.ts";
 
 const objectsPerPageMax = 100;
 const listPagesMax = 10_000;
-/** The server ends each watch after this time, so a longer one has a dead connection. */
+/**
+ * The server closes each watch after this time, so a watch that lasts longer has a dead connection.
+ */
 const watchSeconds = 30;
 const watchTimeout: Millis = 40_000;
 const watchBytesMax = 64 * 1024 * 1024;
