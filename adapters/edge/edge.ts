@@ -2,7 +2,7 @@
  * `proconsul/edge`: Consul as a Durable Object. docs/guides/edge.md explains how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own
- * └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
+ *          └─► the token ─► on-demand-agent.ts ─► the agent ─► sql-store.ts    its log, snapshots and files
  *   alarm ─────────────────────┘              └──────► sql-alarms.ts   its deadlines
  *
  * The platform may evict the object at any moment. It delays each response until all writes

@@ -12,8 +12,7 @@
  * - A command takes effect only on rows with the names that it was allowed for.
  * - A denial is never shared, because it names the token.
  *
- * resolver.ts                 from a secret to a caller: catalog-, remote- and
- * secondary-resolver.ts
+ *   resolver.ts                 from a secret to a caller: catalog-, remote- and secondary-resolver.ts
  *   callers.ts, secret-map.ts   the callers that are already resolved
  *   caller-watches.ts           revocation while a request waits
  *   writes.ts                   the checks of commands

@@ -1,8 +1,7 @@
 /**
  * The catalog as a client agent sees it: through the servers.
  *
- * HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────►
- * ServerCalls ──► RpcClient
+ *   HTTP, DNS, anti-entropy ──StoreApi──► ClientStore ──┬─ reads ─► CoalescedReads ─────────► ServerCalls ──► RpcClient
  *                                                       ├─ blocking reads ─► CoalescedWatches ──┤
  *                                                       └─ service health ─► HealthViews ────┘
  *

@@ -2,11 +2,10 @@
  * Serves blocking queries, and caches query results for all clients. Each change causes one
  * evaluation and one encoded response, however many clients ask or wait.
  *
- * read(key) ──► entry: evaluation, encoded response ◄── now(key): a Map lookup and a freshness
- * check
+ *   read(key) ──► entry: evaluation, encoded response ◄── now(key): a Map lookup and a freshness check
  *                  │  ▲
  *         waiters ─┘  └─ watches: a change of its rows
- * ├─ somebody waits: evaluate once, render once, answer all whose index is passed
+ *                           ├─ somebody waits: evaluate once, render once, answer all whose index is passed
  *                           └─ nobody waits:   forget the entry
  *
  * An entry lives while somebody waits on it, or while it has an encoded response. The number of
