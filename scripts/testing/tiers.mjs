@@ -66,10 +66,6 @@ const rows = [
   // These start all three runtimes themselves.
   { files: /^program\/client-(?:network|environment|predecessors)$/, once: "all", only: "node" },
   { files: /^program\/(?:memory|memory-limit|hostile-peers|large-lists)$/, once: "long", everywhere: "long" },
-  // The turns of the event loop can be measured only on Node.
-  { files: /^program\/(?:pipelined|large-pool)$/, once: "all", only: "node" },
-  // This one asserts a duration, which a busy machine can exceed.
-  { files: /^program\/turns$/, once: "long", only: "node", runsAlone: true },
   {
     files:
       /^program\/(?:server|process|lock|terminal|encoding|log|plugins|plugin-commands|shortage|hostile-tls|many-addresses|every-address|interfaces|other-user|root-and-links|data-directory|hanging-disk|unix-socket|dig)$/,

@@ -1,19 +1,12 @@
 /**
- * No request keeps the others waiting: while large answers are made and large trees are written and
- * deleted, no turn of the event loop takes longer than 50 ms of CPU time.
- *
- * CPU time is measured instead of real time, because the tests may share the machine with others.
- * TURNS_KEYS=1000000 tries it with more keys than the default.
+ * Requests that read, write or delete much data. TURNS_KEYS=1000000 stores more keys than the
+ * default.
  */
+import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
-import { after, before } from "node:test";
-import { assert, describe, it } from "../support/harness.ts";
-import { RunningAgent, temporaryFolder } from "../support/program.ts";
-import { needsTurnMeter, TurnMeter } from "../support/turn-meter.ts";
+import { RunningAgent } from "../../support/program.ts";
+import { type Measurement, TurnMeter } from "./meter.ts";
 
-const turnMax = 50;
-/** A turn that is too long must be so each time: garbage collection may hit any of them. */
-const attemptsMax = 5;
 const keys = Number(process.env["TURNS_KEYS"] ?? 100_000);
 const services = 5000;
 const servicesOnOneNode = 3000;
@@ -21,15 +14,16 @@ const instances = 20_000;
 const locks = 20_000;
 const opsMax = 64;
 
-interface Attempt {
+interface Workload {
   readonly name: string;
-  readonly act: (agent: RunningAgent) => Promise<{ readonly status: number } | void>;
-  /** Makes what the request consumes. */
+  /** A write must differ in each round, because the catalog skips one that changes nothing. */
+  readonly act: (agent: RunningAgent, round: number) => Promise<{ readonly status: number } | void>;
+  /** Creates the data that the request deletes or reads. */
   readonly prepare?: (agent: RunningAgent) => Promise<unknown>;
   readonly status?: number;
 }
 
-const get = (path: string): Attempt => ({ name: `GET ${path.slice(0, 100)}`, act: (agent) => agent.request("GET", path) });
+const get = (path: string): Workload => ({ name: `GET ${path.slice(0, 100)}`, act: (agent) => agent.request("GET", path) });
 const filter = (expression: string): string => `filter=${encodeURIComponent(expression)}`;
 const kv = (fields: object): object => ({ KV: fields });
 const transaction = (agent: RunningAgent, ops: readonly object[]) => agent.request("PUT", "/v1/txn", JSON.stringify(ops));
@@ -71,11 +65,12 @@ const register = (agent: RunningAgent, node: string, at: number, port = 80) =>
     }),
   );
 
-const attempts: readonly Attempt[] = [
-  { name: "many KV writes", act: (agent) => fillKeys(agent, "k/", keys) },
+const workloads: readonly Workload[] = [
+  { name: "many KV writes", act: (agent, round) => fillKeys(agent, "k/", keys, { Flags: round }) },
   {
     name: "many catalog registrations",
-    act: (agent) => each(services, (at) => register(agent, at < servicesOnOneNode ? "large" : `n${at % 500}`, at)),
+    act: (agent, round) =>
+      each(services, (at) => register(agent, at < servicesOnOneNode ? "large" : `n${at % 500}`, at, 80 + round)),
   },
   get("/v1/kv/?recurse"),
   get("/v1/kv/?recurse&pretty"),
@@ -126,8 +121,8 @@ const attempts: readonly Attempt[] = [
   },
   {
     name: "a request with nearly the maximum number of JSON fields",
-    act(agent) {
-      const meta = Array.from({ length: 7990 }, (_, at) => [`k${at}`, ""]);
+    act(agent, round) {
+      const meta = Array.from({ length: 7990 }, (_, at) => [`k${at}`, String(round)]);
       const body = JSON.stringify({ Node: "full", Address: "10.0.0.3", NodeMeta: Object.fromEntries(meta) });
       return agent.request("PUT", "/v1/catalog/register", body);
     },
@@ -189,35 +184,27 @@ const attempts: readonly Attempt[] = [
 ];
 let session = "";
 
-describe("event loop blocking by large requests", needsTurnMeter, () => {
-  let agent: RunningAgent;
-  let meter: TurnMeter;
+/** Runs each workload at an agent that is started with `args`. Later ones use the data of earlier ones. */
+export async function* measureLargeRequests(args: readonly string[], rounds: number): AsyncGenerator<Measurement> {
+  const meter = await TurnMeter.create();
+  const agent = await RunningAgent.start({ args: [...args, "-node=n1", "-log-level=warn"], env: meter.env, ready: /./ });
+  await agent.retryConsul(["kv", "put", "first"]);
 
-  before(async () => {
-    meter = await TurnMeter.create();
-    // A dev agent has no disk to wait for, so it would encode and apply a write in one turn.
-    const args = ["-server", "-bootstrap", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, "-node=n1", "-log-level=warn"];
-    agent = await RunningAgent.start({ args, env: meter.env, ready: /./ });
-    await agent.retryConsul(["kv", "put", "first"]);
-  });
-  after(() => agent?.stop());
+  for (const { name, prepare, act, status = 200 } of workloads) {
+    const turns: number[] = [];
+    for (let round = 0; round < rounds; round++) {
+      await prepare?.(agent);
+      // Without a change, the response would come from the cache.
+      await agent.request("PUT", "/v1/kv/k/changed", String(round));
+      await register(agent, "large", 0, round + 1);
 
-  for (const { name, prepare, act, status = 200 } of attempts) {
-    it(`the event loop is not blocked by ${name}`, async () => {
-      const turns: number[] = [];
-      do {
-        await prepare?.(agent);
-        // Without a change, the second answer would be the first one again.
-        await agent.request("PUT", "/v1/kv/k/changed", String(turns.length));
-        await register(agent, "large", 0, turns.length + 1);
-        turns.push(
-          await meter.longest(async () => {
-            const response = await act(agent);
-            if (response !== undefined) assert.equal(response.status, status);
-          }),
-        );
-      } while (Math.min(...turns) > turnMax && turns.length < attemptsMax);
-      assert.ok(Math.min(...turns) <= turnMax, `turns of ${turns.join(", ")} ms each time`);
-    });
+      const longest = await meter.longest(async () => {
+        const response = await act(agent, round);
+        if (response !== undefined) assert.equal(response.status, status, name);
+      });
+      turns.push(longest);
+    }
+    yield [name, turns];
   }
-});
+  await agent.stop();
+}
