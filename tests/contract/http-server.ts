@@ -14,7 +14,7 @@ import { fc } from "../support/property.ts";
 import { tlsOptions } from "./certificates.ts";
 import { requests } from "./requests.ts";
 import { readAll } from "./streams.ts";
-import { ample, beyondTimeouts, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
+import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
 
 type Ports = "streams" | "httpServer" | "httpClient" | "tls";
 
@@ -715,7 +715,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
           const { port } = listener.local as Address;
           for (const path of ["/a", "/fetch"]) {
             const url = `https://localhost:${port}${path}`;
-            const { body } = await beyondTimeouts(() => httpClient.request({ method: "GET", url, tls: tlsOptions("client") }));
+            const { body } = await httpClient.request({ method: "GET", url, tls: tlsOptions("client", { timeout: ample }) });
             assert.equal(text(body), `GET ${path} - `);
           }
           await rejection(httpClient.request({ method: "GET", url: `https://localhost:${port}/a`, tls: tlsOptions("nobody") }));
@@ -725,7 +725,7 @@ export function httpServerContract(subject: Subject<Ports>, socketPath: string):
             () => {},
           );
         },
-        { tls: () => tlsOptions("server") },
+        { tls: () => tlsOptions("server", { timeout: ample }) },
       ),
     );
   });

@@ -33,20 +33,6 @@ export function claim(subject: Subject, sentence: string, body: () => Promise<vo
   it(sentence, () => subject.run(body));
 }
 
-/**
- * Tries again after a timeout, because the machine may be paused for longer than a handshake's
- * limit of some seconds. Gives up after five attempts.
- */
-export async function beyondTimeouts<Value>(act: () => Promise<Value>): Promise<Value> {
-  for (let tries = 1; ; tries++) {
-    try {
-      return await act();
-    } catch (error) {
-      if ((error as { readonly code?: string }).code !== "timeout" || tries === 5) throw error;
-    }
-  }
-}
-
 /** A promise that can be resolved from outside. */
 export function deferred<Value>(): { readonly promise: Promise<Value>; readonly resolve: (value: Value) => void } {
   let resolve: (value: Value) => void = () => {};

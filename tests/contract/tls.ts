@@ -3,7 +3,7 @@ import { concat, text, utf8 } from "../../core/types/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { oddNames, tlsOptions } from "./certificates.ts";
 import { pair, readAll } from "./streams.ts";
-import { beyondTimeouts, claim, pattern, rejection, type Subject } from "./subject.ts";
+import { ample, claim, pattern, rejection, type Subject } from "./subject.ts";
 
 /**
  * A stream with some bytes put back in front, as after a look at the first byte of a connection.
@@ -32,23 +32,20 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
     readonly far: SecureStream;
     readonly close: () => Promise<void>;
   }
-  const secured = (client: TlsOptions, server: TlsOptions): Promise<Secured> => beyondTimeouts(() => tryOnce(client, server));
-  const tryOnce = async (client: TlsOptions, server: TlsOptions): Promise<Secured> => {
+  const secured = async (client: TlsOptions, server: TlsOptions): Promise<Secured> => {
     const { near, far, listener } = await pair(subject);
-    const wrapping = [tls.wrap(near, "client", client), tls.wrap(far, "server", server)] as const;
+    const wrapping = [
+      tls.wrap(near, "client", { timeout: ample, ...client }),
+      tls.wrap(far, "server", { timeout: ample, ...server }),
+    ] as const;
     for (const promise of wrapping) promise.catch(() => {});
     try {
       const [secureNear, secureFar] = await Promise.all(wrapping);
       return { near: secureNear, far: secureFar, close: () => listener.close() };
     } catch (error) {
-      const ends = await Promise.allSettled(wrapping);
+      await Promise.allSettled(wrapping);
       await listener.close();
-      // If one side had a timeout, the other one only sees that the connection ends. Report the
-      // timeout.
-      throw (
-        ends.map((end) => (end.status === "rejected" ? end.reason : undefined)).find((reason) => reason?.code === "timeout") ??
-        error
-      );
+      throw error;
     }
   };
 
@@ -66,21 +63,23 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       await close();
     });
 
-    claim(subject, "tls.wrap upgrades a stream after a plaintext byte, with the start of the handshake already read", () =>
-      beyondTimeouts(async () => {
+    claim(
+      subject,
+      "tls.wrap upgrades a stream after a plaintext byte, with the start of the handshake already read",
+      async () => {
         const { near, far, listener } = await pair(subject);
         near.write(utf8("T"));
-        const secureNear = tls.wrap(near, "client", tlsOptions("client"));
+        const secureNear = tls.wrap(near, "client", tlsOptions("client", { timeout: ample }));
         secureNear.catch(() => {});
         const first = (await far.read()) ?? new Uint8Array(0);
         assert.equal(text(first.slice(0, 1)), "T");
         // Put back everything that came after the first byte.
         const more = first.length > 1 ? first.slice(1) : ((await far.read()) ?? new Uint8Array(0));
-        const secureFar = await tls.wrap(withFront(far, concat([more])), "server", tlsOptions("server"));
+        const secureFar = await tls.wrap(withFront(far, concat([more])), "server", tlsOptions("server", { timeout: ample }));
         (await secureNear).write(utf8("through"));
         assert.equal(text((await secureFar.read()) ?? new Uint8Array(0)), "through");
         await listener.close();
-      }),
+      },
     );
 
     claim(subject, "a verifying TLS server rejects a client with no certificate or one from another CA", async () => {

@@ -15,7 +15,6 @@ import { waitLimit } from "../support/wait-limit.ts";
 
 /** Go's helper always waits two seconds for an agent. Other tests fill that time. */
 const concurrency = 6;
-const attemptsMax = 3;
 
 const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { path: consulPath };
 
@@ -23,7 +22,7 @@ const consul = process.env["GO_AGAINST"] === "real" ? findPeer("consul") : { pat
  * Runs one test in a process of its own, because a panic ends all tests of a process.
  *
  * The namespaces keep Go's ports apart from those of other tests, and end agents that are left
- * over. The shell stays their first process, as go-path/consul could not stop that one.
+ * over.
  */
 function runAlone(tests: string, name: string, agent: string): Promise<Finished> {
   const apart = ["--net", "--pid", "--mount-proc", "--kill-child", "sh", "-c", 'ip link set lo up && "$@"; exit', "sh"];
@@ -37,17 +36,6 @@ function runAlone(tests: string, name: string, agent: string): Promise<Finished>
       TMPDIR: temporaryFolder(),
     },
   });
-}
-
-/**
- * Repeats a test whose agent Go gave up on, and no other failure. On a busy machine, go-path/consul
- * may stop Go between a refused connection and its look at the clock.
- */
-async function runWithAgent(tests: string, name: string, agent: string): Promise<Finished> {
-  for (let attempt = 1; ; attempt++) {
-    const finished = await runAlone(tests, name, agent);
-    if (finished.code === 0 || attempt === attemptsMax || !finished.stdout.includes("api unavailable")) return finished;
-  }
 }
 
 /** The tests that fail with our agent, and how (docs/reference/differences.md). */
@@ -94,7 +82,7 @@ describe("the official Go client", { concurrency }, () => {
     for (const name of namesOf(tests.path)) {
       const differs = consul.path === consulPath ? knownFailures[name] : undefined;
       it(`Go client ${goPackage}: ${name}${differs ? " fails only for a known difference" : ""}`, { skip }, async () => {
-        const { code, stdout, stderr } = await runWithAgent(tests.path, name, consul.path);
+        const { code, stdout, stderr } = await runAlone(tests.path, name, consul.path);
         if (differs) return differs(stdout);
         assert.ok(code === 0 && stdout.includes(`--- PASS: ${name} `), stdout + stderr);
       });
