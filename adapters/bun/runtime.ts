@@ -11,9 +11,8 @@ const jsc = lazyBuiltin<{ edenGC(): number }>("bun:jsc");
 
 /**
  * The runtime on Bun. Only datagrams and memory are its own; the other ports are node-api's, which
- * pass their contracts here. `Bun.serve` is not used. It answers `direct` routes more slowly than
- * node-api's server (12.1 instead of 10.2 µs of CPU time for a KV read), and has no limits
- * for headers or connections.
+ * pass their contracts here. `Bun.serve` is not used, because it cannot limit the number or the
+ * memory of connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
   const runtime = createNodeApiRuntime(

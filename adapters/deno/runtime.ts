@@ -9,9 +9,7 @@ const outputSink = { write, hidesPartialWrites: true };
 
 /**
  * The runtime on Deno. All ports are those of node-api, which pass their contracts here.
- * `Deno.serve` is not used. It answers `direct` routes more slowly than node-api's server (13.9
- * instead of 10.5 µs of CPU time for a KV read), needs twice the memory for a waiting
- * request, and supports neither client certificates nor limits.
+ * `Deno.serve` is not used. It supports neither client certificates nor limits on connections.
  */
 export function createRuntime(options: RuntimeOptions = {}): FullRuntime {
   return createNodeApiRuntime({ name: "deno", aes192: aesGcm, createListeners: selfHealingListeners, outputSink, soon }, options);
