@@ -16,7 +16,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted, readOptionalText } from "../system/permissions.ts";
-import { signalGroup } from "./process-group.ts";
+import { hasExited, signalGroup } from "./child.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
@@ -31,12 +31,15 @@ export interface Pipe {
   readonly relay: ChildProcess;
 }
 
-/** As the child sees it. */
+/** Whether the child reads the pipe ("input") or writes to it ("output"). */
 type Direction = "input" | "output";
 
 const relayStartMax: Millis = 5_000;
 
-/** The trap lets the shell outlive `stopRelay` and reap `cat`, which a container may not do. */
+/**
+ * The trap lets the shell survive the signal of `stopRelay` and reap `cat`. The first process of a
+ * container may never reap an orphan.
+ */
 const prelude = "command -v cat >/dev/null || exit; trap : TERM";
 /** Prints its process ID, and keeps its descriptors open until a line comes on descriptor 3. */
 const holder = 'read -r pid rest </proc/self/stat; echo "$pid"; read -r opened <&3';
@@ -49,11 +52,13 @@ const relayScripts: Readonly<Record<Direction, string>> = {
   output: `${prelude}; { exec 4>&1; ${holder}; } | { read -r pid; echo "$pid" >&3; exec cat; }`,
 };
 
-/** Undefined if the system cannot provide one, for whatever reason. Never rejects. */
+/** Resolves with undefined if the system cannot provide a pipe, for any reason. Never rejects. */
 export async function openPipe(clock: Clock, direction: Direction): Promise<Pipe | undefined> {
   // Other systems can open /dev/stdin although it is a socket.
   if (process.platform !== "linux") return undefined;
-  if (!isGranted({ name: "run" }) || readOptionalText("/proc/self/stat") === undefined) return undefined;
+  if (!isGranted({ name: "run" })) return undefined;
+  const canReadProc = readOptionalText("/proc/self/stat") !== undefined;
+  if (!canReadProc) return undefined;
 
   let relay: ChildProcess | undefined;
   try {
@@ -61,7 +66,9 @@ export async function openPipe(clock: Clock, direction: Direction): Promise<Pipe
     const control = relay.stdio[3] as Duplex;
     const holderId = await readProcessId(clock, relay, control);
     const { O_RDONLY, O_WRONLY } = fs().constants;
-    const descriptor = fs().openSync(`/proc/${holderId}/fd/4`, direction === "input" ? O_RDONLY : O_WRONLY);
+    const mode = direction === "input" ? O_RDONLY : O_WRONLY;
+    const descriptor = fs().openSync(`/proc/${holderId}/fd/4`, mode);
+    // This line lets the holder exit.
     control.write("\n", () => control.destroy());
     return { descriptor, relay };
   } catch {
@@ -70,10 +77,10 @@ export async function openPipe(clock: Clock, direction: Direction): Promise<Pipe
   }
 }
 
-/** A relay ends by itself with the pipe. This ends it although a program still holds the pipe. */
+/** Ends a relay even if a program still holds the pipe. Otherwise it ends when the pipe closes. */
 export function stopRelay(relay: ChildProcess): void {
-  if (relay.exitCode === null && relay.signalCode === null) signalGroup(relay, "SIGTERM");
-  // Without a descriptor to spare, Node creates no streams at all.
+  if (!hasExited(relay)) signalGroup(relay, "SIGTERM");
+  // If this process has run out of descriptors, Node creates no streams at all.
   for (const stream of relay.stdio ?? []) stream?.destroy();
 }
 

@@ -6,12 +6,12 @@ import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { stopRelay } from "./pipe.ts";
 
-/** No more is read until a promise that it returns has settled. */
+/** Receives a piece of output. If it returns a promise, reading pauses until that has settled. */
 export type Receiver = (piece: Bytes) => void | Promise<void>;
 
 /** How often the output of a command that has ended is checked for progress. */
 const pollInterval: Millis = 1_000;
-/** Each costs a descriptor or two here, and on Linux the processes of its relay. */
+/** Each leftover output costs one or two descriptors, and on Linux the processes of its relay. */
 export const leftoverOutputsMax = 64;
 
 /** Passes the pieces of one stream to a receiver, one after the other. */
@@ -51,7 +51,8 @@ export class OutputReader {
     this.#receive = () => {};
     this.#stream.unref?.();
     this.#relay?.unref();
-    (this.#relay?.stdin as { unref?(): void } | null | undefined)?.unref?.();
+    const relayInput = this.#relay?.stdin as { unref?(): void } | null | undefined;
+    relayInput?.unref?.();
   }
 
   /** A program that writes to the stream afterwards gets SIGPIPE. */
@@ -113,8 +114,8 @@ export class LeftoverOutputs {
     this.#readers.add(reader);
     void reader.done.then(() => this.#readers.delete(reader));
 
-    const [oldest = reader] = this.#readers;
     if (this.#readers.size <= leftoverOutputsMax) return;
+    const [oldest = reader] = this.#readers;
     this.#readers.delete(oldest);
     oldest.close();
   }

@@ -46,12 +46,17 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
     } catch (error) {
       return notStarted(pipes, { kind: "failed", error: processStartError(programOf(command.argv), error) });
     } finally {
-      for (const pipe of Object.values(pipes)) if (pipe !== undefined) fs().closeSync(pipe.descriptor);
+      // The child has inherited these descriptors, or will never start.
+      for (const pipe of openedPipes(pipes)) fs().closeSync(pipe.descriptor);
     }
 
     const readers = [...readOutputs(command, pipes, tree), ...followInput(pipes.input)];
-    if (typeof command.stdin !== "string") feed((pipes.input?.relay ?? tree.child).stdin, command.stdin);
-    return { exit: await tree.exited, readers };
+    if (typeof command.stdin !== "string") {
+      const inputReader = pipes.input?.relay ?? tree.child;
+      feed(inputReader.stdin, command.stdin);
+    }
+    const exit = await tree.exited;
+    return { exit, readers };
   };
 
   return {
@@ -66,8 +71,12 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
 }
 
 function notStarted(pipes: Pipes, exit: ProcessExit): Exit {
-  for (const pipe of Object.values(pipes)) if (pipe !== undefined) stopRelay(pipe.relay);
+  for (const pipe of openedPipes(pipes)) stopRelay(pipe.relay);
   return { exit, readers: [] };
+}
+
+function openedPipes(pipes: Pipes): Pipe[] {
+  return Object.values(pipes).filter((pipe) => pipe !== undefined);
 }
 
 async function openPipes(clock: Clock, command: Command): Promise<Pipes> {
@@ -80,18 +89,26 @@ async function openPipes(clock: Clock, command: Command): Promise<Pipes> {
 }
 
 function spawnWith(command: Command, pipes: Pipes): ProcessTree {
-  const inputWithoutPipe: IOType = command.stdin === "none" ? "ignore" : command.stdin === "inherit" ? "inherit" : "pipe";
-  const stdin = pipes.input?.descriptor ?? inputWithoutPipe;
-  const stdout = pipes.output?.descriptor ?? (command.output === "inherit" ? "inherit" : "pipe");
+  const stdin = pipes.input?.descriptor ?? inputWithoutPipe(command.stdin);
+  const outputWithoutPipe = command.output === "inherit" ? "inherit" : "pipe";
+  const stdout = pipes.output?.descriptor ?? outputWithoutPipe;
   // One pipe for both outputs keeps their lines in order.
   const stderr = command.errors === undefined ? stdout : (pipes.errors?.descriptor ?? "pipe");
 
   const invocation = invocationOf(command.argv, command.env);
   const isShellWithTwoSockets = "line" in command.argv && stdout === "pipe" && command.errors === undefined;
-  const chosen = isShellWithTwoSockets && process.platform !== "win32" ? withMergedOutputs(invocation) : invocation;
+  const mergesOutputs = isShellWithTwoSockets && process.platform !== "win32";
+  const chosen = mergesOutputs ? withMergedOutputs(invocation) : invocation;
   return spawnTree(programOf(command.argv), chosen, [stdin, stdout, stderr]);
 }
 
+function inputWithoutPipe(stdin: Command["stdin"]): IOType {
+  if (stdin === "none") return "ignore";
+  if (stdin === "inherit") return "inherit";
+  return "pipe";
+}
+
+/** Without a real pipe, each output gets its own socket, and the order of their lines is lost. */
 function withMergedOutputs(invocation: Invocation): Invocation {
   return { ...invocation, argv: ["/bin/sh", "-c", 'exec "$0" "$@" 2>&1', ...invocation.argv] };
 }
@@ -113,11 +130,12 @@ function readOutputs({ output, errors }: Command, pipes: Pipes, { child }: Proce
  * for, kept and closed like that of an output.
  */
 function followInput(pipe: Pipe | undefined): OutputReader[] {
-  return pipe?.relay.stdout ? [new OutputReader(pipe.relay.stdout, pipe.relay, () => {})] : [];
+  if (!pipe?.relay.stdout) return [];
+  return [new OutputReader(pipe.relay.stdout, pipe.relay, () => {})];
 }
 
 function feed(input: Writable | null, content: Bytes): void {
-  // Without a descriptor to spare, Node gives a command that it could not start no streams at all.
+  // If this process has run out of descriptors, the command has not started and has no streams.
   if (!input) return;
   // A command may ignore its input. That breaks the pipe, and is no error.
   input.on("error", () => {});

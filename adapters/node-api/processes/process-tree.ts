@@ -6,9 +6,9 @@ import { openLibrary } from "../system/c-library.ts";
 import { processStartError } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";
 import { outputOf, windowsProgram } from "../system/system-program.ts";
+import { exitOf, hasExited, signalChild, signalGroup } from "./child.ts";
 import { keepInheritedOutputBlocking } from "./inherited-output.ts";
 import type { Invocation } from "./invocation.ts";
-import { signalGroup } from "./process-group.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 
@@ -33,28 +33,32 @@ export function spawnTree(program: string, { argv, isMissing, ...options }: Invo
   const isWindows = process.platform === "win32";
   const sharesTerminal = stdio[1] === "inherit";
   if (sharesTerminal) keepInheritedOutputBlocking();
-  // The library is opened first, because the job misses what the child starts before it joins.
+  // The library is opened before the child starts, so that the child joins its job as early as
+  // possible. Programs that it starts before then are not part of the job.
   const kernel = isWindows ? openKernel() : undefined;
-  // On Windows, `detached` means no console, without which PowerShell exits with 0 at once. A
-  // hidden console keeps our Ctrl-C from the child, as a process group does.
+  // On Windows, a detached child has no console, and PowerShell then exits with 0 at once. So the
+  // child gets a hidden console instead, which shields it from our Ctrl-C as a process group does.
   const child = childProcess().spawn(file, args, {
     ...options,
     stdio,
     detached: !isWindows && !sharesTerminal,
     windowsHide: !stdio.includes("inherit"),
   });
-  const job = kernel !== undefined && child.pid !== undefined ? assignToJob(kernel, child) : undefined;
-  let isReleased = child.pid === undefined;
+  const hasStarted = child.pid !== undefined;
+  const job = kernel !== undefined && hasStarted ? assignToJob(kernel, child) : undefined;
+  let isReleased = !hasStarted;
 
-  const exitCode = (code: number | null): number => {
-    if (isMissing && code === 1) return notFoundByCmd;
-    return job?.exitCode() || (code ?? -1);
+  const correctedExitCode = (reported: number | null): number | null => {
+    if (isMissing && reported === 1) return notFoundByCmd;
+    // The job also returns 0 if it cannot read the code.
+    return job?.exitCode() || reported;
   };
   const exited = new Promise<ProcessExit>((resolve) => {
     child.on("error", (error) => resolve({ kind: "failed", error: processStartError(program, error) }));
-    child.on("exit", (code, signal) =>
-      resolve(signal === null ? { kind: "exited", code: exitCode(code) } : { kind: "signalled", signal }),
-    );
+    child.on("exit", (reported, signal) => {
+      const code = signal === null ? correctedExitCode(reported) : null;
+      resolve(exitOf(code, signal));
+    });
   });
 
   return {
@@ -74,20 +78,12 @@ export function spawnTree(program: string, { argv, isMissing, ...options }: Invo
   };
 }
 
-/** Avoids child.kill, after which Deno reports every end as caused by that signal. */
-function signalChild(child: ChildProcess, signal: string): void {
-  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  try {
-    process.kill(child.pid, signal);
-  } catch {
-    // It has just ended, or now runs as another user.
-  }
-}
-
 /** Without a job object, only descendants whose parents still run can be found. */
 function taskkill(child: ChildProcess): void {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  void outputOf(windowsProgram("taskkill"), ["/F", "/T", "/PID", String(child.pid)]).then(() => child.kill());
+  if (hasExited(child)) return;
+  const finished = outputOf(windowsProgram("taskkill"), ["/F", "/T", "/PID", String(child.pid)]);
+  // If taskkill has failed, this still ends the child itself.
+  void finished.then(() => child.kill());
 }
 
 const signatures = {
@@ -100,48 +96,66 @@ const signatures = {
   CloseHandle: { parameters: ["usize"], result: "i32" },
 } as const;
 type Kernel = Record<keyof typeof signatures, (...args: unknown[]) => number | bigint>;
-let opened: { readonly kernel?: Kernel } | undefined;
+
+/** The result of the first call of `openKernel`. */
+let opened: { readonly kernel: Kernel | undefined } | undefined;
 
 function openKernel(): Kernel | undefined {
-  try {
-    opened ??= isGranted({ name: "ffi" }) ? { kernel: openLibrary<Kernel>("kernel32.dll", signatures) } : {};
-  } catch {
-    opened = {}; // Node without koffi
-  }
+  opened ??= { kernel: loadKernel() };
   return opened.kernel;
 }
 
-const querySetQuotaAndTerminate = 0x1101;
-const killOnJobClose = 0x2000;
-/** JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in words of 32 bits. */
-const limits = { class: 9, words: 36, flagsAt: 4 };
+function loadKernel(): Kernel | undefined {
+  try {
+    if (!isGranted({ name: "ffi" })) return undefined;
+    return openLibrary<Kernel>("kernel32.dll", signatures);
+  } catch {
+    // Node can call a library only if the package koffi is installed.
+    return undefined;
+  }
+}
 
-/** Windows kills the job if this process dies. */
-function assignToJob(kernel: Kernel, child: ChildProcess) {
-  const job = kernel.CreateJobObjectW(0, 0);
-  const handle = kernel.OpenProcess(querySetQuotaAndTerminate, 0, child.pid);
-  const isAssigned = kernel.AssignProcessToJobObject(job, handle) !== 0;
-  const setFlags = (flags: number): unknown =>
-    kernel.SetInformationJobObject(
-      job,
-      limits.class,
-      new Uint32Array(limits.words).with(limits.flagsAt, flags),
-      limits.words * 4,
-    );
-  setFlags(killOnJobClose);
+/** PROCESS_QUERY_LIMITED_INFORMATION, PROCESS_SET_QUOTA and PROCESS_TERMINATE. */
+const processAccess = 0x1101;
+/** JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE. */
+const killOnJobClose = 0x2000;
+/** The class and layout of JOBOBJECT_EXTENDED_LIMIT_INFORMATION, in words of 32 bits. */
+const limitInformation = { class: 9, words: 36, flagsAt: 4 };
+
+/** A job object of Windows, which holds a child and all programs that the child starts. */
+interface Job {
+  /** Undefined if the child could not be assigned to the job. */
+  readonly kill: (() => void) | undefined;
+  /** The child's full exit code. Bun reports only 8 bits, so it would turn 256 into success. */
+  exitCode(): number | undefined;
+  /** Leaves the programs of the job running, as the end of a command does on Unix. */
+  close(): void;
+}
+
+/** Until the job is closed, Windows kills its programs if this process dies. */
+function assignToJob(kernel: Kernel, child: ChildProcess): Job {
+  const jobHandle = kernel.CreateJobObjectW(0, 0);
+  const processHandle = kernel.OpenProcess(processAccess, 0, child.pid);
+  const isAssigned = kernel.AssignProcessToJobObject(jobHandle, processHandle) !== 0;
+
+  const setLimitFlags = (flags: number): void => {
+    const information = new Uint32Array(limitInformation.words);
+    information[limitInformation.flagsAt] = flags;
+    kernel.SetInformationJobObject(jobHandle, limitInformation.class, information, information.byteLength);
+  };
+  setLimitFlags(killOnJobClose);
 
   return {
-    kill: isAssigned ? () => kernel.TerminateJobObject(job, 1) : undefined,
-    /** Bun reports only the lowest 8 bits, so a check that exits with 256 would pass. */
-    exitCode(): number | undefined {
+    kill: isAssigned ? () => kernel.TerminateJobObject(jobHandle, 1) : undefined,
+    exitCode() {
       const code = new Uint32Array(1);
-      kernel.GetExitCodeProcess(handle, code);
+      kernel.GetExitCodeProcess(processHandle, code);
       return code[0];
     },
-    close(): void {
-      // A command that has ended by itself may leave programs running, as on Unix.
-      setFlags(0);
-      for (const each of [job, handle]) kernel.CloseHandle(each);
+    close() {
+      setLimitFlags(0);
+      kernel.CloseHandle(jobHandle);
+      kernel.CloseHandle(processHandle);
     },
   };
 }

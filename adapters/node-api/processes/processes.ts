@@ -26,11 +26,13 @@ interface Shared {
 /** `ProcessRunner` over node:child_process. */
 export function createProcesses(clock: Clock, resourceExhaustion: ExhaustionRetrier): ProcessRunner {
   const shared = { clock, leftovers: new LeftoverOutputs() };
-  return {
+  const runner: ProcessRunner = {
     run: (command, cancel) => runWithRetries(shared, resourceExhaustion, command, cancel),
     start: (command) => start(shared, command),
-    ...(process.platform !== "win32" && { startGroup: (command) => startGroup(clock, command) }),
   };
+  const hasProcessGroups = process.platform !== "win32";
+  if (!hasProcessGroups) return runner;
+  return { ...runner, startGroup: (command) => startGroup(clock, command) };
 }
 
 /** If the system cannot start another process at the moment, tries again until the timeout. */
@@ -73,7 +75,7 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
   const onCancel = (): void => kill("cancel");
   const timer = clock.after(command.timeout, () => kill("timeout"));
   cancel?.addEventListener("abort", onCancel);
-  const stopKilling = (): void => {
+  const release = (): void => {
     timer.cancel();
     cancel?.removeEventListener("abort", onCancel);
     child.release();
@@ -81,10 +83,11 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
 
   const { exit, readers } = await child.exited;
   const leavesPrograms = mayLeavePrograms && killedFor === undefined;
-  if (leavesPrograms) stopKilling();
+  if (leavesPrograms) release();
   // A program that has left the process group is not killed with it, and could write for ever.
-  await waitForOutput(clock, readers, () => leavesPrograms || killedFor !== undefined);
-  stopKilling();
+  const isImpatient = (): boolean => leavesPrograms || killedFor !== undefined;
+  await waitForOutput(clock, readers, isImpatient);
+  release();
   for (const reader of readers) {
     if (leavesPrograms) leftovers.add(reader);
     else reader.close();
@@ -95,7 +98,8 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
   if (exit.kind === "failed") return exit;
   if (killedFor === "timeout") return { kind: "timeout", ...written };
   if (exit.kind === "signalled") return { ...exit, ...written };
-  return { ...exit, ...written, ...(errors && { errors: errors.bytes() }) };
+  if (errors === undefined) return { ...exit, ...written };
+  return { ...exit, ...written, errors: errors.bytes() };
 }
 
 function start({ clock, leftovers }: Shared, command: StreamingCommand): RunningCommand {
