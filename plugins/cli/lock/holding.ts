@@ -45,14 +45,14 @@ export async function runWithLock(
   session.onRenewed(() => child.allow(timeLeft()));
 
   const lost = new CancelSource();
-  const over = new CancelSource();
+  const monitoring = new CancelSource();
   const onLost = (why: unknown): void => lost.abort(why);
   abortWith(session.ended, { abort: () => onLost(session.ended.reason) });
-  void monitor(lockable, { clock, retriesMax: monitorRetries, onLost, onReplaced: () => child.signal("SIGKILL") }, over);
-  const ownEnd = await new Promise<ProcessExit | undefined>((resolve) => {
-    void child.ended.then(resolve);
-    for (const cancel of [lost, stop]) abortWith(cancel, { abort: () => resolve(undefined) });
-  });
+  // Another process holds the lock already, so the child gets no grace period.
+  const onReplaced = (): void => child.signal("SIGKILL");
+  void monitor(lockable, { clock, retriesMax: monitorRetries, onLost, onReplaced }, monitoring);
+
+  const ownEnd = await waitForOwnEnd(child, [lost, stop]);
   const isInterrupted = ownEnd === undefined && !lost.aborted;
   if (ownEnd === undefined) {
     log(isInterrupted ? "Shutdown triggered, killing child" : "Lock lost, killing child");
@@ -62,14 +62,28 @@ export async function runWithLock(
   // The lease may have run out while this process was suspended.
   session.verify();
   // A shell that a signal has ended leaves its current step running, which still needs the lock.
-  if (ownEnd?.kind === "exited" && !lost.aborted) child.release();
-  else await stopGroup(child, { clock, log }, Math.min(killGrace, timeLeft()));
+  const hasExitedWithLock = ownEnd?.kind === "exited" && !lost.aborted;
+  if (hasExitedWithLock) {
+    child.release();
+  } else {
+    const grace = Math.min(killGrace, timeLeft());
+    await stopGroup(child, { clock, log }, grace);
+  }
 
-  over.abort();
+  monitoring.abort();
   session.verify();
   if (!lost.aborted && child.hasLostWatchdog()) onLost("its watchdog process has ended");
   log(ownEnd === undefined ? "Child terminated" : "Child terminated, releasing lock");
-  return { end: await child.ended, lost: lost.aborted ? String(lost.reason) : undefined, isInterrupted };
+  const end = await child.ended;
+  return { end, lost: lost.aborted ? String(lost.reason) : undefined, isInterrupted };
+}
+
+/** Resolves when the child ends by itself, or with undefined if one of `cancels` aborts first. */
+function waitForOwnEnd(child: RunningProcessGroup, cancels: readonly Cancel[]): Promise<ProcessExit | undefined> {
+  return new Promise((resolve) => {
+    void child.ended.then(resolve);
+    for (const cancel of cancels) abortWith(cancel, { abort: () => resolve(undefined) });
+  });
 }
 
 async function stopGroup(
@@ -86,7 +100,10 @@ async function stopGroup(
   killTimer.cancel();
 }
 
-/** Without a watchdog, the child goes on while this process is suspended. */
+/**
+ * On a system without process groups, starts an ordinary child. That child has no watchdog, so it
+ * keeps running while this process is suspended.
+ */
 function startGroup(processes: ProcessRunner, command: ProcessGroupCommand): RunningProcessGroup {
   if (processes.startGroup !== undefined) return processes.startGroup(command);
   const child = processes.start({ ...command, output: "inherit" });

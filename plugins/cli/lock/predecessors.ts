@@ -25,9 +25,14 @@ export class PreviousHolders {
   /** Notes the present holders, and former ones that the keys still name. */
   see(holders: readonly string[], former: readonly string[] = []): void {
     const now = this.#clock.monotonic();
-    for (const id of [...this.#holders, ...former]) if (!this.#former.has(id)) this.#former.set(id, now + sessionTtlDefault);
-    for (const [id, until] of this.#former)
-      if (holders.includes(id) || (until <= now && !former.includes(id))) this.#former.delete(id);
+    for (const id of [...this.#holders, ...former]) {
+      if (!this.#former.has(id)) this.#former.set(id, now + sessionTtlDefault);
+    }
+    for (const [id, until] of this.#former) {
+      // A holder that the keys still name is kept, or the next call would start its wait again.
+      const canBeForgotten = until <= now && !former.includes(id);
+      if (holders.includes(id) || canBeForgotten) this.#former.delete(id);
+    }
     this.#holders = holders;
   }
 
