@@ -12,21 +12,37 @@ const { chosenRuntime, isBuildStale, root, thisRuntime } = require("./setup/clon
 if (process.env.CONSUL_EXTRA_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.CONSUL_EXTRA_CA_CERTS;
 delete process.env.CONSUL_EXTRA_CA_CERTS;
 
+const args = process.argv.slice(2);
 const followsEdits = !process.env.CONSUL_AS_BUILT && existsSync(join(root, ".git"));
 const isBuilt = followsEdits ? !isBuildStale() : existsSync(join(root, "dist/.built"));
-const onlyPrints = process.argv[2] === "--print-command";
 
 // After `npm start`, no `consul` is in PATH. The web UI shows this in its commands instead.
-if (process.argv[2] === "agent" && process.argv[3] === "-dev") {
+const isDevAgent = args[0] === "agent" && args[1] === "-dev";
+if (isDevAgent) {
   const commands = { node: "npm run -s consul --", bun: "bun run --silent consul", deno: "deno task -q consul" };
   process.env.CONSUL_UI_COMMAND ??= commands[thisRuntime];
 }
 
+/** Few commands need these steps, so they are loaded on demand. */
+function loadSetup() {
+  return import("./setup/consul.mjs");
+}
+
 async function main() {
-  if (!isBuilt) (await import("./setup/consul.mjs")).prepare();
-  if (onlyPrints) return (await import("./setup/consul.mjs")).printCommand(process.argv.slice(3));
-  if (chosenRuntime() !== thisRuntime) return (await import("./setup/consul.mjs")).runCommand(process.argv.slice(2));
-  require(join(root, "dist/consul.cjs"));
+  if (!isBuilt) {
+    const { prepare } = await loadSetup();
+    prepare();
+  }
+
+  if (args[0] === "--print-command") {
+    const { printCommand } = await loadSetup();
+    await printCommand(args.slice(1));
+  } else if (chosenRuntime() !== thisRuntime) {
+    const { runCommand } = await loadSetup();
+    await runCommand(args);
+  } else {
+    require(join(root, "dist/consul.cjs"));
+  }
 }
 
 main().catch((error) => {

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, realpathSync, renameSync, symlinkSync } from "no
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { replaceProcess } from "../../adapters/node/launcher/replace-process.mjs";
-import { keepTerminalMode } from "../../adapters/node-api/host/terminal.mjs";
+import { closeTerminalsAtExit } from "../../adapters/node-api/host/terminal.mjs";
 import { chosenRuntime, findProgram, isWindows, root, thisRuntime } from "./process.mjs";
 import { runtimePath, scriptCommand } from "./runtimes.mjs";
 
@@ -24,7 +24,7 @@ export async function runCommand(args) {
 /** Prints the words that go before these arguments, quoted for scripts/consul. */
 export async function printCommand(args) {
   console.log((await commandFor(args)).map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(" "));
-  keepTerminalMode();
+  closeTerminalsAtExit();
 }
 
 async function commandFor(args) {

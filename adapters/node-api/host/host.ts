@@ -15,7 +15,7 @@ import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 import { withSafeName, withSafeOpen, withSafeTarget } from "../system/safe-path.ts";
 import { BackgroundOutput } from "./background-output.ts";
 import { type OutputDescriptor, type OutputSinkOptions, openOutputSink } from "./output-sink.ts";
-import { keepTerminalMode } from "./terminal.mjs";
+import { closeTerminalsAtExit } from "./terminal.mjs";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const paths = lazyBuiltin<typeof import("node:path")>("node:path");
@@ -88,7 +88,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     exit(code) {
       const stuck = background !== undefined && (background[1].isStuck || background[2].isStuck);
       if (stuck && options.exitWaitsForThreads === true) process.kill(process.pid, "SIGKILL");
-      keepTerminalMode();
+      closeTerminalsAtExit();
       return process.exit(code === 0 && outputError !== undefined ? codeOfLostOutput(clock, outputError) : code);
     },
     endBy,

@@ -5,4 +5,4 @@
  *
  * Call it just before the exit, so that all other listeners of "exit" can still print.
  */
-export function keepTerminalMode(): void;
+export function closeTerminalsAtExit(): void;

@@ -1,7 +1,7 @@
 // @ts-self-types="./terminal.d.mts"
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
 
-export function keepTerminalMode() {
+export function closeTerminalsAtExit() {
   if (process.platform === "win32") return;
   const { closeSync, fstatSync } = process.getBuiltinModule("node:fs");
   process.on("exit", () => {

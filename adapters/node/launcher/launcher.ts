@@ -7,23 +7,44 @@ import { requireValidEncoding } from "../../node-api/host/start-encoding.ts";
 import { isLongRunning } from "./long-running.ts";
 import { exitWithParent, replaceProcess } from "./replace-process.mjs";
 
-const runtime = "Deno" in globalThis ? "deno" : "Bun" in globalThis ? "bun" : "node";
+/** A path such as /dev/fd/63, which a shell passes for `-config-file <(...)`. */
+const descriptorPath = /\/(?:dev|proc\/self)\/fd\//;
+
+const runtime = runtimeName();
 const args = process.argv.slice(2);
-// The bundler must not follow these imports, which name other files of the build.
-const load = (file: string) => import(file);
-// A second start would lose inherited descriptors, such as that of -config-file <(...).
-const namesDescriptor = args.some((word) => /\/(?:dev|proc\/self)\/fd\//.test(word));
 
 exitWithParent();
 // scripts/consul has set this variable only for Deno's own start.
 if (process.env["DENO_NO_UPDATE_CHECK"] === "set by scripts/consul") delete process.env["DENO_NO_UPDATE_CHECK"];
 
-// Flags are either those of the second start, or the user's own choice, such as --inspect.
-if (runtime === "node" && process.execArgv.length === 0 && isLongRunning(args) && !namesDescriptor) {
+if (needsRestartWithFlags()) {
   requireValidEncoding(args);
-  void load("./node-flags.mjs").then(({ nodeFlags }) =>
-    replaceProcess([process.execPath, ...nodeFlags(args), __filename, ...args]),
-  );
+  void restartWithFlags();
 } else {
   void load(`./consul-${runtime}.mjs`);
+}
+
+function runtimeName(): "node" | "bun" | "deno" {
+  if ("Deno" in globalThis) return "deno";
+  if ("Bun" in globalThis) return "bun";
+  return "node";
+}
+
+function needsRestartWithFlags(): boolean {
+  if (runtime !== "node" || !isLongRunning(args)) return false;
+  // Either this is the second start, or the user has chosen flags, such as --inspect.
+  const hasFlags = process.execArgv.length > 0;
+  // A second start would lose inherited descriptors.
+  const namesDescriptor = args.some((word) => descriptorPath.test(word));
+  return !hasFlags && !namesDescriptor;
+}
+
+async function restartWithFlags(): Promise<never> {
+  const { nodeFlags } = await load("./node-flags.mjs");
+  return replaceProcess([process.execPath, ...nodeFlags(args), __filename, ...args]);
+}
+
+/** Imports another file of the build. The variable keeps the bundler from following the import. */
+function load(file: string) {
+  return import(file);
 }

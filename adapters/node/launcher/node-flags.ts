@@ -20,11 +20,28 @@ export function nodeFlags(args: readonly string[]): string[] {
 /** A control group of version 1 that has no limit reports far more than this. */
 const mebibytesMax = 1e8;
 
-/** Node would give its heap half of a container's memory, and at most 4 GiB. */
+/** The flag by which a user sets the size of the heap. V8 accepts "-" and "_". */
+const heapSizeFlag = /max[-_]old[-_]space[-_]size/;
+const numberOfAtLeastTwoDigits = /^[1-9]\d+$/;
+
+/**
+ * Gives the heap three quarters of the memory limit. Node would give it half of a container's
+ * memory, and at most 4 GiB.
+ */
 function heapFlags(): string[] {
-  const { NODE_OPTIONS: options = "", CONSUL_MEMORY_MIB: given = "" } = process.env;
-  if (/max[-_]old[-_]space[-_]size/.test(options)) return [];
-  // The agent reports a value that is no size.
-  const mebibytes = /^[1-9]\d+$/.test(given) ? Number(given) : controlGroupLimit(readOptionalText) / 2 ** 20;
-  return mebibytes < mebibytesMax ? [`--max-old-space-size=${Math.floor((mebibytes * 3) / 4)}`] : [];
+  const nodeOptions = process.env["NODE_OPTIONS"] ?? "";
+  if (heapSizeFlag.test(nodeOptions)) return [];
+
+  const mebibytes = memoryLimitInMebibytes();
+  const hasLimit = mebibytes < mebibytesMax;
+  if (!hasLimit) return [];
+  const heapMebibytes = Math.floor((mebibytes * 3) / 4);
+  return [`--max-old-space-size=${heapMebibytes}`];
+}
+
+function memoryLimitInMebibytes(): number {
+  const given = process.env["CONSUL_MEMORY_MIB"] ?? "";
+  // An invalid value is ignored here, because the agent reports it when it starts.
+  if (numberOfAtLeastTwoDigits.test(given)) return Number(given);
+  return controlGroupLimit(readOptionalText) / 2 ** 20;
 }

@@ -5,5 +5,8 @@
  */
 export function replaceProcess(command: readonly string[]): Promise<never>;
 
-/** In a child of `replaceProcess`, passes on the one signal that its parent cannot: SIGKILL. */
+/**
+ * In a child of `replaceProcess`, kills this process when its parent has ended. The parent passes
+ * on other signals, but cannot pass on SIGKILL. In any other process, this does nothing.
+ */
 export function exitWithParent(): void;

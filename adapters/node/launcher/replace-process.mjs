@@ -1,39 +1,64 @@
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
-import { keepTerminalMode } from "../../node-api/host/terminal.mjs";
+import { closeTerminalsAtExit } from "../../node-api/host/terminal.mjs";
 
 const isWindows = process.platform === "win32";
-const signals = ["SIGINT", "SIGHUP", ...(isWindows ? ["SIGBREAK"] : ["SIGTERM", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGWINCH"])];
-// An agent ignores these, so they must not end its parent either.
-if (!isWindows) signals.push("SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", ...(process.platform === "linux" ? ["SIGPWR"] : []));
 
 export async function replaceProcess([program, ...args]) {
-  const hasManager = process.send !== undefined;
-  // The call would close the IPC channel to a process manager.
-  if (!isWindows && !hasManager) process.execve?.(program, [program, ...args], process.env);
+  const hasProcessManager = process.send !== undefined;
+  // `execve` would close the IPC channel to a process manager. If it succeeds, it does not return.
+  if (!isWindows && !hasProcessManager) process.execve?.(program, [program, ...args], process.env);
 
   const { spawn } = await import("node:child_process");
-  // Windows sends Ctrl-C to every process of the console, and ends a child with its parent. On Unix
-  // the child leaves the process group, or it would get the terminal's signals twice.
-  for (const signal of signals) process.on(signal, () => isWindows || child.kill(signal));
+  for (const signal of handledSignals()) {
+    process.on(signal, () => {
+      // Windows itself sends Ctrl-C to every process of the console.
+      if (!isWindows) child.kill(signal);
+    });
+  }
+
+  const stdio = ["inherit", "inherit", "inherit"];
+  // Windows ends a child with its parent. On Unix, `exitWithParent` watches the IPC channel instead.
+  const needsChannel = hasProcessManager || !isWindows;
+  if (needsChannel) stdio.push("ipc");
   const child = spawn(program, args, {
-    stdio: ["inherit", "inherit", "inherit", ...(hasManager || !isWindows ? ["ipc"] : [])],
+    stdio,
+    // On Unix the child leaves the process group, or it would get the terminal's signals twice.
     detached: !isWindows,
     env: isWindows ? process.env : { ...process.env, CONSUL_EXIT_WITH_PARENT: "1" },
   });
-  if (hasManager) process.on("message", (message) => child.send(message, () => {}));
-  child.on("exit", (code, signal) => {
-    if (signal !== null) process.removeAllListeners(signal).kill(process.pid, signal);
-    keepTerminalMode();
-    process.exit(code ?? 1);
-  });
+
+  if (hasProcessManager) process.on("message", (message) => child.send(message, () => {}));
+  child.on("exit", exitLikeChild);
   return new Promise((_, reject) => child.on("error", reject));
+}
+
+/** The signals that must not end this process while its child runs. */
+function handledSignals() {
+  if (isWindows) return ["SIGINT", "SIGHUP", "SIGBREAK"];
+  const signals = ["SIGINT", "SIGHUP", "SIGTERM", "SIGQUIT", "SIGUSR1", "SIGUSR2", "SIGWINCH"];
+  // An agent ignores these, so they must not end its parent either.
+  signals.push("SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO");
+  if (process.platform === "linux") signals.push("SIGPWR");
+  return signals;
+}
+
+function exitLikeChild(code, signal) {
+  if (signal !== null) {
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+  }
+  closeTerminalsAtExit();
+  process.exit(code ?? 1);
 }
 
 export function exitWithParent() {
   if (process.env.CONSUL_EXIT_WITH_PARENT === undefined) return;
   delete process.env.CONSUL_EXIT_WITH_PARENT;
-  const kill = () => process.kill(process.pid, "SIGKILL");
-  if (process.connected === false) kill();
-  process.on("disconnect", kill);
+
+  const killSelf = () => process.kill(process.pid, "SIGKILL");
+  const hasParentEnded = process.connected === false;
+  if (hasParentEnded) killSelf();
+  process.on("disconnect", killSelf);
+  // The channel alone must not keep this process running.
   process.channel?.unref();
 }
