@@ -84,7 +84,8 @@ export async function* inBlocks(content: AsyncIterable<Bytes>, blockBytes: numbe
       length += part.length;
       if (length < blockBytes) continue;
       yield block;
-      [block, length] = [undefined, 0];
+      block = undefined;
+      length = 0;
     }
   if (block !== undefined) yield block.subarray(0, length);
 }

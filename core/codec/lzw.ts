@@ -87,7 +87,8 @@ export function* lzwDecodeInSteps(
   for (;;) {
     if (at + out.used >= pauseAt) {
       charge(out.used - charged);
-      [charged, pauseAt] = [out.used, at + out.used + decodedBetweenPauses];
+      charged = out.used;
+      pauseAt = at + out.used + decodedBetweenPauses;
       yield;
     }
     while (bitCount < width) {

@@ -43,10 +43,14 @@ interface Counts {
 }
 
 function readCounts(view: DataView, start: number): Counts {
-  const [utcFlags, standardFlags, leapSeconds, changes, types, nameBytes] = [20, 24, 28, 32, 36, 40].map((at) =>
-    view.getUint32(start + at),
-  ) as [number, number, number, number, number, number];
-  return { utcFlags, standardFlags, leapSeconds, changes, types, nameBytes };
+  return {
+    utcFlags: view.getUint32(start + 20),
+    standardFlags: view.getUint32(start + 24),
+    leapSeconds: view.getUint32(start + 28),
+    changes: view.getUint32(start + 32),
+    types: view.getUint32(start + 36),
+    nameBytes: view.getUint32(start + 40),
+  };
 }
 
 function blockBytes(counts: Counts, timeBytes: number): number {

@@ -10,7 +10,8 @@ export async function listFilesRecursively(
   host: Pick<Host, "stat" | "readDirectory">,
   directory: string,
 ): Promise<readonly string[]> {
-  const [entries, files]: [string[], string[]] = [[directory], []];
+  const entries = [directory];
+  const files: string[] = [];
   for (const path of entries) {
     if (entries.length > entriesMax) throw configError(`${directory} has more than ${entriesMax} entries`);
     if ((await host.stat(path))?.kind !== "directory") files.push(path);

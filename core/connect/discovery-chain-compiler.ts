@@ -297,7 +297,8 @@ function nodeName(service: string): string {
 /** A split behind another one changes the headers as both do. Its own values win. */
 function inheriting(outer: Split, inner: Split): Split {
   const merged = (["RequestHeaders", "ResponseHeaders"] as const).map((field) => {
-    const [first, second]: readonly (HeaderModifiers | undefined)[] = [outer[field], inner[field]];
+    const first: HeaderModifiers | undefined = outer[field];
+    const second: HeaderModifiers | undefined = inner[field];
     const Remove = [...new Set([...(first?.Remove ?? []), ...(second?.Remove ?? [])])];
     return [field, withoutEmpty({ Add: { ...first?.Add, ...second?.Add }, Set: { ...first?.Set, ...second?.Set }, Remove })];
   });

@@ -103,7 +103,9 @@ function isCutShort(reply: Bytes): boolean {
  * guessing our port and the ID, with as many packets as they like.
  */
 function isSame(left: Address, right: Address): boolean {
-  const [one, other] = [left, right].map(({ host }) => parseUnmappedIp(host.replace(/%.*/s, "")));
+  const ipv6Zone = /%.*/s;
+  const one = parseUnmappedIp(left.host.replace(ipv6Zone, ""));
+  const other = parseUnmappedIp(right.host.replace(ipv6Zone, ""));
   return left.port === right.port && one !== undefined && other !== undefined && equalBytes(one, other);
 }
 

@@ -29,7 +29,10 @@ let used = 0;
  */
 export function allocateSendBuffer(length: number): Bytes {
   if (length > sharedBytes / 2) return new Uint8Array(length);
-  if (used + length > sendPool.byteLength) [sendPool, used] = [new ArrayBuffer(sharedBytes), 0];
+  if (used + length > sendPool.byteLength) {
+    sendPool = new ArrayBuffer(sharedBytes);
+    used = 0;
+  }
   used += length;
   return new Uint8Array(sendPool, used - length, length);
 }

@@ -171,9 +171,10 @@ function decodeChange(fields: Fields): RetentionHorizon | Change {
   if (kind === "horizon") return { kind, time, ...(fields.has("Restores") && { restores: fields.list("Restores").map(Number) }) };
   if (!Object.hasOwn(codecs, kind)) throw rejected(`A server sent a change of the unknown kind "${kind}". Upgrade this agent.`);
   const [, decode] = codecs[kind as ChangeKind];
-  const [before, after] = [optionalStructField(fields, "Before"), optionalStructField(fields, "After")].map(
-    (record) => record && decode(record),
-  );
+  const beforeFields = optionalStructField(fields, "Before");
+  const afterFields = optionalStructField(fields, "After");
+  const before = beforeFields && decode(beforeFields);
+  const after = afterFields && decode(afterFields);
   return {
     id: fields.text("ID"),
     index: fields.unsigned("Index"),

@@ -135,10 +135,13 @@ export class LruCache<Key extends string | number, Value> {
    * set last, because its reader may come back for it.
    */
   evict(isPinned = (_: Value, key: Key): boolean => key === this.#lastSet): boolean {
-    const [first, second] = [this.#a1in.oldest, this.#am.oldest].map((link) => {
+    const oldestUnpinned = (oldest: Link<Key, Value> | undefined): Link<Key, Value> | undefined => {
+      let link = oldest;
       while (link !== undefined && isPinned(link.value, link.key)) link = link.newer;
       return link;
-    });
+    };
+    const first = oldestUnpinned(this.#a1in.oldest);
+    const second = oldestUnpinned(this.#am.oldest);
     const link = first === undefined || (second !== undefined && second.usedAt < first.usedAt) ? second : first;
     if (link !== undefined) this.#evict(link);
     return link !== undefined;

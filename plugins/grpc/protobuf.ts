@@ -152,7 +152,8 @@ function read(type: ProtoFieldType, raw: Raw, earlier?: Value): Value {
   if (type === "uint64") return integer(varintOf(raw));
   if (type === "duration") {
     const parts = new Map(rawFields(raw));
-    const [seconds = 0n, nanos = 0n] = [1, 2].map((number) => BigInt.asIntN(64, varintOf(parts.get(number) ?? 0n)));
+    const seconds = BigInt.asIntN(64, varintOf(parts.get(1) ?? 0n));
+    const nanos = BigInt.asIntN(64, varintOf(parts.get(2) ?? 0n));
     return integer(seconds * nanosPerSecond + nanos);
   }
   if (type === "object") return readObject(raw, 0);

@@ -121,7 +121,9 @@ export function* diffInstances(
   desired: ReadonlyMap<string, Desired>,
   isSynced: boolean,
 ): Steps<Diff> {
-  const [updates, statuses, removals]: [TxnOp[][], TxnOp[][], TxnOp[][]] = [[], [], []];
+  const updates: TxnOp[][] = [];
+  const statuses: TxnOp[][] = [];
+  const removals: TxnOp[][] = [];
   let hasReady = false;
   for (const [id, { service, isReady }] of desired) {
     yield;

@@ -200,11 +200,13 @@ async function readLockState(target: DataDirectory, own?: LivenessSocket): Promi
   const entries = await fileSystem.readdir(directory);
   const names = entries.filter((name) => isLivenessSocketName(name) && name !== own?.name);
   const holder = await readHolder(target);
-  const [dead, contenders]: [string[], string[]] = [[], []];
+  const dead: string[] = [];
+  const contenders: string[] = [];
   let conflict: AgentError | undefined;
   for (const name of names) {
     const liveness = await sockets.probe(name);
-    (liveness.kind === "dead" ? dead : contenders).push(name);
+    if (liveness.kind === "dead") dead.push(name);
+    else contenders.push(name);
     if (liveness.kind === "unknown")
       conflict ??= cannotTell(target, `${name} does not answer: ${goErrorText(liveness.error)}. ${removalHint}`);
     else if (liveness.kind === "alive" && name === holder?.socket) conflict = inUse(target, `process ${holder.pid}`);

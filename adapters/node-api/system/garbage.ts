@@ -32,11 +32,13 @@ export function garbageLimiter(memory: Memory): DemandListener {
     uncollected += demand;
     // The engine's figure lags, and lacks what the runtime keeps for streams that have ended.
     const isOverdue = wasFull && uncollected > demandPerGarbage * floodMax;
-    [demand, wasFull] = [0, false];
+    demand = 0;
+    wasFull = false;
     const used = memory.used().total;
     live = Math.min(live, used);
     if (used <= usedMax && !isOverdue) return;
     memory.collect();
-    [live, uncollected] = [memory.used().total, 0];
+    live = memory.used().total;
+    uncollected = 0;
   };
 }

@@ -31,9 +31,11 @@ export function formatMetricsSignalDump(
 function numbers({ count, sum, min, max, sumOfSquares }: MetricAggregate): string {
   const variance = count < 2 ? 0 : (count * sumOfSquares - sum * sum) / (count * (count - 1));
   if (!(variance > 0)) return `Count: ${count} Sum: ${sum.toFixed(3)}`;
-  const [least, mean, most, deviation, total] = [min, sum / count, max, Math.sqrt(variance), sum].map((value) =>
-    value.toFixed(3),
-  );
+  const least = min.toFixed(3);
+  const mean = (sum / count).toFixed(3);
+  const most = max.toFixed(3);
+  const deviation = Math.sqrt(variance).toFixed(3);
+  const total = sum.toFixed(3);
   return `Count: ${count} Min: ${least} Mean: ${mean} Max: ${most} Stddev: ${deviation} Sum: ${total}`;
 }
 

@@ -171,7 +171,8 @@ export class StaleViews {
     // A lower index is news after a restore, but a server without a leader is merely behind.
     if (known !== undefined && meta.index < known.view.index && !meta.knownLeader) return;
     if (known?.view.index === meta.index && known.view.size === instances.length) {
-      [known.contactAt, known.lastContact] = [this.#options.clock.monotonic(), meta.lastContact];
+      known.contactAt = this.#options.clock.monotonic();
+      known.lastContact = meta.lastContact;
       this.#views.delete(known);
       this.#views.add(known);
       return;
@@ -380,7 +381,8 @@ export class StaleViews {
     try {
       const grants = await grantsOf(token || anonymousToken.secret);
       if (grants === undefined || (state.grants !== undefined && !deepEqual(state.grants, grants))) this.#endAll(token);
-      [state.grants, state.confirmedAt] = [grants, clock.monotonic()];
+      state.grants = grants;
+      state.confirmedAt = clock.monotonic();
     } catch (error) {
       if (!isServerOutageError(error)) state.grants = undefined;
     } finally {

@@ -86,8 +86,11 @@ export class InitialRestore {
     const prepared = `${config.dataDir}/${migrationSnapshotPath}`;
     // That file was compared with Consul's log, so it takes precedence over the flag. The command
     // has also asked for -partial if that is needed.
-    if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
-      [this.#file, this.#isPrepared] = [prepared, true];
+    const preparedFile = config.dataDir === undefined ? undefined : await runtime.host?.stat(prepared).catch(() => undefined);
+    if (preparedFile !== undefined) {
+      this.#file = prepared;
+      this.#isPrepared = true;
+    }
     const isFirst = await isFirstStart(files, this.#file !== "");
     if (this.#file === "") return {};
     if (!isFirst && config.restore !== "")

@@ -191,7 +191,8 @@ export class ResultFilter {
 }
 
 function sides<Of extends RecordChange>(effect: Of, shows: (record: NonNullable<Of["after"]>) => boolean): Of | undefined {
-  const [before, after] = [effect.before, effect.after].map((record) => (record && shows(record) ? record : undefined));
+  const before = effect.before && shows(effect.before) ? effect.before : undefined;
+  const after = effect.after && shows(effect.after) ? effect.after : undefined;
   return before === undefined && after === undefined ? undefined : { ...effect, before, after };
 }
 

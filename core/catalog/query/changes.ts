@@ -264,7 +264,8 @@ function isFiltered({ prefix, service, node }: ChangeSelection): boolean {
 /** Tests the effects of the kinds that {@link kindsOf} gives. */
 function matcher(selection: ChangeSelection): (effect: RecordChange) => boolean {
   const { kinds, prefix = "" } = selection;
-  const [service, node] = [selection.service, selection.node].map((name) => name && foldCase(name));
+  const service = selection.service && foldCase(selection.service);
+  const node = selection.node && foldCase(selection.node);
   const wantsAllChecks = kinds === undefined || kinds.includes("check");
   const isNamed = (record: NodeOrServiceNames | undefined) =>
     record !== undefined &&

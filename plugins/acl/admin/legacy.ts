@@ -47,7 +47,8 @@ export async function listLegacyTokens(
   store: Pick<StoreApi, "readShared">,
   blocking: BlockingOptions,
 ): Promise<AclResultsByRequestKind["legacyList"]> {
-  const [query, options] = [{ kind: "aclTokens", isLocal: false }, { consistency: "default" }] as const;
+  const query = { kind: "aclTokens", isLocal: false } as const;
+  const options = { consistency: "default" } as const;
   const { meta, rendered } = await store.readShared<"aclTokens", readonly LegacyToken[]>(
     { key: readCacheKey(query, options, ["rpc", "legacy"]), query, options, render: toLegacyTokens, renderLong: pickLegacy },
     blocking,

@@ -101,7 +101,8 @@ async function identityOf(caller: FetchContext, user: Section, cluster: Section)
   const exec = jsonValueAtPath(value, "exec");
   if (isObject(exec)) return identityFromProgram(caller, { path, value: exec }, cluster);
   const token = (await fileOf(caller, user, "tokenFile")) ?? textAt(value, "token");
-  const [name, password = ""] = [textAt(value, "username"), textAt(value, "password")];
+  const name = textAt(value, "username");
+  const password = textAt(value, "password") ?? "";
   const basic = name === undefined ? {} : { authorization: `Basic ${toBase64(utf8(`${name}:${password}`))}` };
   return {
     headers: token === undefined ? basic : bearerHeaders(token),
@@ -122,9 +123,9 @@ async function identityFromProgram(caller: FetchContext, exec: Section, cluster:
       KUBERNETES_EXEC_INFO: JSON.stringify({ apiVersion: textAt(value, "apiVersion"), kind: "ExecCredential", spec }),
     },
   });
-  const [token, certificatePem, keyPem] = ["token", "clientCertificateData", "clientKeyData"].map((name) =>
-    textAt(output, "status", name),
-  );
+  const token = textAt(output, "status", "token");
+  const certificatePem = textAt(output, "status", "clientCertificateData");
+  const keyPem = textAt(output, "status", "clientKeyData");
   if (token === undefined && certificatePem === undefined) throwConfigError(`${command} returned no credentials`);
   return { headers: token === undefined ? {} : bearerHeaders(token), certificatePem, keyPem };
 }

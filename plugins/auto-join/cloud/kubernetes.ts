@@ -49,7 +49,8 @@ export function kubernetesClient(caller: FetchContext, collection: KubernetesCol
       let version = from;
       const receive = lineReader(caller, async (line) => {
         const event = await parseResponse(caller, { ...request, isParsedAtOnce: true }, line);
-        const [type, object = null] = [textAt(event, "type"), jsonValueAtPath(event, "object")];
+        const type = textAt(event, "type");
+        const object = jsonValueAtPath(event, "object") ?? null;
         const reached = versionOf(object);
         if (type === "ERROR" || reached === undefined)
           throw badResponseError(request, textAt(object, "message") ?? "an event has no resourceVersion");

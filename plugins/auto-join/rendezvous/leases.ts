@@ -94,7 +94,8 @@ export class Leases {
   async #sweep(now: EpochMillis): Promise<void> {
     const { rows } = this.#table;
     if (this.#unswept.length === 0) this.#unswept = [...rows.keys()];
-    for (let [inspected, swept] = [0, 0]; inspected < inspectedPerWriteMax && swept < sweptPerWriteMax; inspected++) {
+    let swept = 0;
+    for (let inspected = 0; inspected < inspectedPerWriteMax && swept < sweptPerWriteMax; inspected++) {
       const id = this.#unswept.pop();
       if (id === undefined) return;
       const lease = rows.get(id);

@@ -123,7 +123,8 @@ export class Subscriber {
     const { turns } = this.#options;
     const writer = this.#writer;
     const { index } = this.#position;
-    let [part, bytes]: [InstanceChange[], number] = [[], 0];
+    let part: InstanceChange[] = [];
+    let bytes = 0;
     for (const instance of this.#feed.instances.values()) {
       if (this.#sees(instance)) {
         part.push(instance);
@@ -131,7 +132,8 @@ export class Subscriber {
       }
       if (bytes < writeBytes && !turns.over) continue;
       await this.#sent(writer.instances(part, index));
-      [part, bytes] = [[], 0];
+      part = [];
+      bytes = 0;
     }
     const { latest } = this.#feed;
     if (this.#position !== latest) await this.#sent(writer.instances(part.splice(0), index));

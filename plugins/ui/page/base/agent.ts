@@ -101,7 +101,10 @@ async function beat(stop: AbortSignal): Promise<void> {
     // An agent that comes back may be of another version.
     acquainted = known && found !== undefined;
     const delay = found === undefined ? retryDelay(failures++) : beatInterval;
-    if (found !== undefined) [failures, respondedAt] = [0, Date.now()];
+    if (found !== undefined) {
+      failures = 0;
+      respondedAt = Date.now();
+    }
     connectionState.value = found ?? { kind: "lost", respondedAt, retryAt: Date.now() + delay };
     await pause(delay, stop);
   }

@@ -56,7 +56,9 @@ async function readNames(response: Response): Promise<Set<unknown>> {
 }
 
 export function Listing<Row extends Listed>({ kind, all, search, columns, cells, children }: ListingProps<Row>) {
-  const [text = "", state = "", sort = ""] = ["q", "state", "sort"].map((name) => route.value.query.get(name) ?? "");
+  const text = route.value.query.get("q") ?? "";
+  const state = route.value.query.get("state") ?? "";
+  const sort = route.value.query.get("sort") ?? "";
   const selection = useSignal<ReadonlySet<string>>(new Set(history.state?.selected));
   const usesFilter = isFilterExpression(text);
   const filter = useLive(usesFilter ? `internal/ui/${kind}s` : undefined, { query: { filter: text }, read: readNames });

@@ -78,7 +78,10 @@ export function closestMatch(typed: string, names: readonly string[]): string | 
   let least = distanceMax + 1;
   for (const name of names) {
     const distance = Math.abs(name.length - typed.length) < least ? editDistance(typed.toLowerCase(), name.toLowerCase()) : least;
-    if (distance < least) [best, least] = [name, distance];
+    if (distance < least) {
+      best = name;
+      least = distance;
+    }
   }
   return best;
 }

@@ -10,7 +10,8 @@ import { applicableIntentions, effectOf, isSamePair, type SourceAndDestination }
 import { intentionHref, isQueryableName, useCheck, useMatch } from "./store.ts";
 
 export function Check() {
-  const [SourceName = "", DestinationName = ""] = ["source", "destination"].map((name) => route.value.query.get(name) ?? "");
+  const SourceName = route.value.query.get("source") ?? "";
+  const DestinationName = route.value.query.get("destination") ?? "";
   const [form, setForm] = useState({ source: SourceName, destination: DestinationName });
   const source = form.source.trim();
   const destination = form.destination.trim();

@@ -53,7 +53,8 @@ export function* batchesOf(operations: readonly Operation[]): Generator<readonly
     const size = sizeOf(operation);
     if (batch.length === batchOperationsMax || (batch.length > 0 && bytes + size > batchBytesMax)) {
       yield batch;
-      [batch, bytes] = [[], 0];
+      batch = [];
+      bytes = 0;
     }
     batch.push(operation);
     bytes += size;
