@@ -8,7 +8,7 @@
  * the end must be zero. So it notices every changed byte outside the content of files, and the
  * hashes in SHA256SUMS cover that content. Error texts are Go's.
  */
-import { type Bytes, text, utf8 } from "../types/bytes.ts";
+import { type Bytes, exceedsUtf8Length, text, utf8 } from "../types/bytes.ts";
 import { AgentError } from "../types/errors.ts";
 
 const blockBytes = 512;
@@ -32,7 +32,7 @@ export function tarHeader({ name, size }: TarEntry, modified: number): Bytes {
   const header = new Uint8Array(blockBytes);
   const put = (at: number, value: string): void => header.set(utf8(value), at);
   const octal = (value: number, digits: number): string => Math.floor(value).toString(8).padStart(digits, "0");
-  if (utf8(name).length > nameBytes || size > sizeMax)
+  if (exceedsUtf8Length(name, nameBytes) || size > sizeMax)
     throw new AgentError("too-large", { message: `Cannot archive ${name}: it is too large` });
   put(0, name);
   put(100, `${octal(0o600, 7)}\0`);

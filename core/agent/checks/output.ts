@@ -1,15 +1,12 @@
 /** Cuts the output of checks to the size that is kept, with Consul's remarks. */
 import { formatDuration } from "../../go/duration.ts";
-import { type Bytes, text, utf8 } from "../../types/bytes.ts";
+import { type Bytes, exceedsUtf8Length, text, utf8 } from "../../types/bytes.ts";
 import type { Millis } from "../../types/ids.ts";
 
 /** Keeps the first `bytesMax` bytes of a TTL update, and adds a remark. */
 export function truncateOutput(output: string, bytesMax: number): string {
-  // A UTF-16 unit takes at most three bytes. So most outputs are known to be short without encoding
-  // them.
-  if (output.length * 3 <= bytesMax) return output;
+  if (!exceedsUtf8Length(output, bytesMax)) return output;
   const bytes = utf8(output);
-  if (bytes.length <= bytesMax) return output;
   return `${text(bytes.subarray(0, bytesMax))} ... (captured ${bytesMax} of ${bytes.length} bytes)`;
 }
 
