@@ -37,5 +37,8 @@ export const unrestrictedCaller: Caller = { accessor: "", authorizer: allowAllAu
 /** The token of requests that have no other. */
 export const anonymousToken = { accessor: "00000000-0000-0000-0000-000000000002", secret: "anonymous" } as const;
 
+/** The ID of the policy "global-management". */
+export const managementPolicyId = "00000000-0000-0000-0000-000000000001";
+
 /** The ID of the policy "builtin/global-read-only". */
 export const readOnlyPolicyId = "00000000-0000-0000-0000-000000000002";

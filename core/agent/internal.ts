@@ -114,7 +114,7 @@ export { hclQuote, translateRules } from "../acl/translate.ts";
 
 // ACLs: records in the catalog and in RPC.
 
-export { anonymousToken, readOnlyPolicyId } from "../acl/acl.ts";
+export { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../acl/acl.ts";
 export { hashSecret, hiddenSecret } from "../acl/secrets.ts";
 export {
   type AclRecordInput,

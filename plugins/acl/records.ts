@@ -6,6 +6,7 @@ import {
   aclRecordQuery,
   type Catalog,
   hashSecret,
+  managementPolicyId,
   newToken,
   readOnlyPolicyId,
   type TokenRecord,
@@ -52,7 +53,7 @@ function rulesForEverything(level: "read" | "write"): string {
 }
 
 const globalManagement: UnindexedAclRecord<"policies"> = {
-  id: `${reservedIdPrefix}01`,
+  id: managementPolicyId,
   name: "global-management",
   description: "A built-in policy that grants read and write access to all Consul features",
   rules: rulesForEverything("write"),

@@ -1,5 +1,5 @@
 /** The five kinds of ACL records. Most layouts end with an empty line, as Consul's do. */
-import { anonymousToken, readOnlyPolicyId } from "../../../core/acl/acl.ts";
+import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { indentJson, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { type Fields, fieldsOf, textOf } from "../api/fields.ts";
@@ -60,7 +60,7 @@ export const policyDescriptor: AclKindDescriptor = {
   plural: "policies",
   key: "ID",
   builtIn: new Map([
-    ["global-management", "00000000-0000-0000-0000-000000000001"],
+    ["global-management", managementPolicyId],
     ["builtin/global-read-only", readOnlyPolicyId],
   ]),
   show: (policy, withMeta) => [

@@ -1,4 +1,5 @@
 /** Sorts the commands in a log of either program by what would be lost with them. */
+import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { isServerAgentToken } from "../../../core/acl/tokens.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
@@ -50,7 +51,10 @@ export function policyValue({ id, name, description }: Readonly<Record<"id" | "n
   return [id, `${name} ${description}`];
 }
 
-export const isBuiltInId = (id: string): boolean => /^0{8}(-0{4}){3}-0{11}[12]$/.test(id);
+/** Whether an ID is that of an ACL record that the servers create themselves. */
+export function isBuiltInId(id: string): boolean {
+  return id === managementPolicyId || id === readOnlyPolicyId || id === anonymousToken.accessor;
+}
 
 interface Registration extends Pick<RegisterCommand, "node" | "id" | "datacenter" | "nodeMeta"> {
   readonly service: Pick<ServiceFields, "id" | "tags" | "enableTagOverride"> | undefined;
