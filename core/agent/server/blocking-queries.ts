@@ -52,7 +52,7 @@ const wokenAtOnceMax = 128;
 const defaultResponseBytes = 1024;
 
 /** Not 0, because a caller that keeps its higher index would then ask without a pause. */
-const lostIndexWaitMax: Millis = 1000;
+const futureIndexWaitMax: Millis = 1000;
 
 export interface QueryCacheOptions {
   readonly cacheBudget?: CacheBudget | undefined;
@@ -101,7 +101,7 @@ export class QueryCache {
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
   readonly #streams: ResultStreams;
-  #lostIndexesDeadline: Millis = Number.NEGATIVE_INFINITY;
+  #futureIndexLimitUntil: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueryCacheOptions) {
     this.#options = options;
@@ -417,14 +417,14 @@ export class QueryCache {
    * cluster, and would keep its state for their whole wait. So until the monotonic time `deadline`,
    * a query that is ahead of its answer returns soon, with the lower index.
    */
-  expectLostIndexes(deadline: Millis): void {
-    this.#lostIndexesDeadline = deadline;
+  limitFutureIndexWaits(deadline: Millis): void {
+    this.#futureIndexLimitUntil = deadline;
   }
 
   #shortenedIfAhead(entry: Entry, wait: WaitOptions): WaitOptions {
     if (wait.minIndex <= entry.index) return wait;
     const now = this.#options.clock.monotonic();
-    return now < this.#lostIndexesDeadline ? { ...wait, deadline: Math.min(wait.deadline, now + lostIndexWaitMax) } : wait;
+    return now < this.#futureIndexLimitUntil ? { ...wait, deadline: Math.min(wait.deadline, now + futureIndexWaitMax) } : wait;
   }
 
   #onDue(entry: Entry, now: Millis): void {

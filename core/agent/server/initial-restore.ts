@@ -52,7 +52,7 @@ export interface InitialRestoreOptions {
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
   readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership" | "servers">;
-  readonly queryCache: Pick<QueryCache, "expectLostIndexes">;
+  readonly queryCache: Pick<QueryCache, "limitFutureIndexWaits">;
   readonly archives: Pick<Archiver, "restore">;
 }
 
@@ -171,7 +171,7 @@ export class InitialRestore {
     if (kind === "restoreBegin") this.#isRestoring = this.#options.catalog.isNew;
     if (kind !== "restoreEnd" || !this.#isRestoring) return;
     this.#rejoinDeadline = this.#options.runtime.clock.monotonic() + rejoinTimeout;
-    this.#options.queryCache.expectLostIndexes(this.#rejoinDeadline);
+    this.#options.queryCache.limitFutureIndexWaits(this.#rejoinDeadline);
   }
 
   /**

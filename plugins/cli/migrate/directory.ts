@@ -12,7 +12,7 @@ import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { probePort } from "../port-probe.ts";
 import type { ServerSettings } from "./configuration.ts";
-import type { UserValue } from "./effects.ts";
+import type { UserManagedField } from "./effects.ts";
 import { type ConsulOrProconsul, consulLogStoreFiles, type Disk, detectLogOwner, listDirectory } from "./logs.ts";
 
 export interface DirectoryOptions {
@@ -31,11 +31,11 @@ export interface MoveRecord {
   readonly sha256: string;
   readonly index: number;
   /** Release 1.0.0-rc.1 did not write it. */
-  readonly start?: MoveStart;
+  readonly start?: SnapshotFacts;
 }
 
 /** The facts of the snapshot that later commands need. */
-export interface MoveStart {
+export interface SnapshotFacts {
   /** The new servers' elections begin above this term. */
   readonly term: number;
   /** Node IDs. */
@@ -43,7 +43,7 @@ export interface MoveStart {
   readonly voterNames: readonly string[];
   /** The names of the nodes whose agent is alive. */
   readonly agents: readonly string[];
-  readonly values: readonly UserValue[];
+  readonly values: readonly UserManagedField[];
   readonly datacenter: string | undefined;
   readonly hasCa: boolean;
   /** The address of this server. */

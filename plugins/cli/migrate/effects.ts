@@ -20,10 +20,10 @@ export type Effect =
       readonly datacenter: string;
       /** A leader's word on a member of gossip. Undefined if the agent sent the registration. */
       readonly isAlive: boolean | undefined;
-      readonly values: readonly UserValue[];
+      readonly values: readonly UserManagedField[];
     }
   | { readonly kind: "deregister"; readonly node: string; readonly isWholeNode: boolean }
-  | { readonly kind: "builtInPolicies"; readonly values: readonly UserValue[] }
+  | { readonly kind: "builtInPolicies"; readonly values: readonly UserManagedField[] }
   | { readonly kind: PlainEffect };
 
 type PlainEffect =
@@ -38,16 +38,20 @@ type PlainEffect =
   | "write";
 
 /** A part of a record that agents or servers write again, but that only a user changes. */
-export type UserValue = readonly [key: string, value: string];
+export type UserManagedField = readonly [key: string, value: string];
 
 export function tagsValue(
   node: string,
   service: { readonly id: string; readonly tags: readonly unknown[] | undefined },
-): UserValue {
+): UserManagedField {
   return [JSON.stringify([node, service.id]), JSON.stringify(service.tags ?? [])];
 }
 
-export function policyValue({ id, name, description }: Readonly<Record<"id" | "name" | "description", string>>): UserValue {
+export function policyValue({
+  id,
+  name,
+  description,
+}: Readonly<Record<"id" | "name" | "description", string>>): UserManagedField {
   return [id, `${name} ${description}`];
 }
 

@@ -72,7 +72,7 @@ export async function migrateDataDirectory(context: CliContext, move: MigrationO
       voters,
       voterNames: voters.flatMap((id) => inventory.nodes.get(id)?.node ?? []),
       agents: [...inventory.liveAgents],
-      values: inventory.userValues,
+      values: inventory.userManagedFields,
       hasCa: inventory.counts.has("ca"),
       address,
       datacenter,

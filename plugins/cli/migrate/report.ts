@@ -6,7 +6,7 @@ import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../core/catal
 import type { ExactJson } from "../../../core/types/json.ts";
 import { fieldsOf } from "../api/fields.ts";
 import type { Capacity } from "./capacity.ts";
-import { isBuiltInId, policyValue, tagsValue, type UserValue } from "./effects.ts";
+import { isBuiltInId, policyValue, tagsValue, type UserManagedField } from "./effects.ts";
 import { type Federation, lossesOfSecondaries } from "./federation.ts";
 
 const tableNames: Readonly<Record<string, string>> = {
@@ -38,7 +38,7 @@ export class SnapshotInventory {
   /** The nodes that have an agent. */
   readonly agents = new Set<string>();
   readonly liveAgents = new Set<string>();
-  readonly userValues: UserValue[] = [];
+  readonly userManagedFields: UserManagedField[] = [];
   /** The name and datacenter of each node, by its ID. */
   readonly nodes = new Map<string, Pick<NodeRecord, "node" | "datacenter">>();
 
@@ -52,10 +52,11 @@ export class SnapshotInventory {
       this.agents.add(node);
       if (status === "passing") this.liveAgents.add(node);
     }
-    if (table === "policies" && isBuiltInId((row as PolicyRecord).id)) this.userValues.push(policyValue(row as PolicyRecord));
+    if (table === "policies" && isBuiltInId((row as PolicyRecord).id))
+      this.userManagedFields.push(policyValue(row as PolicyRecord));
     if (table !== "services") return;
     const { kind, node, enableTagOverride } = row as ServiceRecord;
-    if (enableTagOverride) this.userValues.push(tagsValue(node, row as ServiceRecord));
+    if (enableTagOverride) this.userManagedFields.push(tagsValue(node, row as ServiceRecord));
     if (kind !== "") this.proxyNodes.set(kind, (this.proxyNodes.get(kind) ?? new Set<string>()).add(node));
   }
 }

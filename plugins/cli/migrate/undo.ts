@@ -25,18 +25,18 @@ import {
   findKeptLog,
   keptLogName,
   type MoveRecord,
-  type MoveStart,
   openDataDirectory,
   otherProgram,
   Plan,
   readFailed,
   readRecord,
   runPlan,
+  type SnapshotFacts,
   stagedFolder,
   undoneFolder,
   undoneLogName,
 } from "./directory.ts";
-import type { UserValue } from "./effects.ts";
+import type { UserManagedField } from "./effects.ts";
 import { type ConsulOrProconsul, detectLogOwner, findNewestSnapshot, listDirectory, readLogEntries } from "./logs.ts";
 
 /** Returns a sentence with the outcome. Throws `CommandError`. */
@@ -121,7 +121,7 @@ async function findWriteSinceMove(
   directory: DataDirectory,
   program: ConsulOrProconsul,
   after: number,
-  start: MoveStart,
+  start: SnapshotFacts,
 ): Promise<string | undefined> {
   const folder = `${directory.path}/raft`;
   const { config } = directory.settings;
@@ -171,7 +171,7 @@ async function findWriteSinceMove(
 }
 
 /** Also adds the values of new records to `known`. */
-function changesValue(known: Map<string, string>, written: readonly UserValue[]): boolean {
+function changesValue(known: Map<string, string>, written: readonly UserManagedField[]): boolean {
   for (const [key, value] of written) if (!known.has(key)) known.set(key, value);
   return written.some(([key, value]) => known.get(key) !== value);
 }

@@ -351,7 +351,7 @@ describe("a cluster that has begun with a snapshot", () => {
   it("QueryCache answers a query that is ahead of its result after a second, but only until the given deadline", async () => {
     const world = new World();
     world.set("a", "restored");
-    world.queryCache.expectLostIndexes(world.clock.monotonic() + 1000);
+    world.queryCache.limitFutureIndexWaits(world.clock.monotonic() + 1000);
     const ahead = world.begin(world.key("a"), 2);
     const current = world.begin(world.key("a"), 1);
     await world.clock.advance(999);
