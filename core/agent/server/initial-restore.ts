@@ -19,7 +19,7 @@
 import { describeMemoryShortage, requirementsOf } from "../../api/requirements.ts";
 import { StateSize } from "../../api/state-size.ts";
 import type { Archiver } from "../../archive/archive.ts";
-import { archiveBytesMax, readArchive } from "../../archive/format.ts";
+import { type ArchiveMeta, archiveBytesMax, readArchive } from "../../archive/format.ts";
 import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
@@ -63,6 +63,8 @@ export class InitialRestore {
   /** True if the file is that of `consul migrate in`. */
   #isPrepared = false;
   #digest: string | undefined;
+  /** Set by `prepare` at the first start, which verifies the whole file. */
+  #verifiedMeta: ArchiveMeta | undefined;
   #isRestoring = false;
   #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
 
@@ -109,6 +111,7 @@ export class InitialRestore {
         const shortage = describeMemoryShortage(requirementsOf(size), runtime.memory?.limits() ?? unlimitedMemory);
         if (shortage !== undefined) logger.log("warn", shortage, { file: this.#file });
         await markAsProconsul(files);
+        this.#verifiedMeta = verified.meta;
       }
       this.#digest = toHex(runtime.crypto.sha256().update(content).digest()).slice(0, digestLength);
       return { restore: this.#digest };
@@ -123,10 +126,14 @@ export class InitialRestore {
   get readInitialState(): (() => Promise<InitialRaftState>) | undefined {
     if (!this.#isPrepared) return undefined;
     return async () => {
-      const [archive] = await this.#read();
-      const meta = await readArchive(this.#options.runtime.crypto, archive(), { onState: () => {} });
+      const meta = this.#verifiedMeta ?? (await this.#readMeta());
       return { servers: meta.servers, term: termAfterMove(meta) };
     };
+  }
+
+  async #readMeta(): Promise<ArchiveMeta> {
+    const [archive] = await this.#read();
+    return readArchive(this.#options.runtime.crypto, archive(), { onState: () => {} });
   }
 
   /**
