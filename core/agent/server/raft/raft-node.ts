@@ -205,11 +205,12 @@ export class RaftNode {
     if (message?.from !== from) return;
     // A log from before the move would outrank one that has only its configuration. That entry
     // keeps the term 1, so that a server that is prepared late never outranks a running cluster.
-    if ("lastTerm" in message && message.lastTerm > 1 && message.lastTerm < this.#initialTerm)
-      this.#logger.log("warn", "ignoring a candidate: its log is from before the move", {
-        id: from,
-      });
-    else if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
+    const hasLogFromBeforeMove = "lastTerm" in message && message.lastTerm > 1 && message.lastTerm < this.#initialTerm;
+    if (hasLogFromBeforeMove) {
+      this.#logger.log("warn", "ignoring a candidate: its log is from before the move", { id: from });
+      return;
+    }
+    if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
   }
 
   /** Like {@link ElectionGuard.rejectReason}. Undefined while a leader is known. */
