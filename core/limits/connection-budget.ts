@@ -73,6 +73,16 @@ export const unlimitedAccount: ConnectionAccount = {
   onClose() {},
 };
 
+/**
+ * Replaces the charge for a buffer whose size may have changed. An unchanged buffer is not charged
+ * again, because each charge counts as future garbage and can force a collection.
+ */
+export function replaceCharge(account: ConnectionAccount, bytes: { readonly before: number; readonly after: number }): void {
+  if (bytes.after === bytes.before) return;
+  account.give(bytes.before);
+  account.charge(bytes.after);
+}
+
 export interface AccountOwner {
   /** Names the listener. */
   readonly port: string;

@@ -12,7 +12,7 @@ import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage 
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import { type ConnectionAccount, unlimitedAccount } from "../limits/connection-budget.ts";
+import { type ConnectionAccount, replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
 import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { meteredHandshake } from "../limits/metered-handshake.ts";
@@ -371,12 +371,9 @@ class Server implements RpcServer {
     let buffered = 0;
     const serveNext = async (): Promise<boolean> => {
       const request = await readRequest(reader, limits);
-      // Each charge counts as garbage to come, and pipelined requests share one buffer.
-      if (reader.capacity !== buffered) {
-        account.give(buffered);
-        buffered = reader.capacity;
-        account.charge(buffered);
-      }
+      const before = buffered;
+      buffered = reader.capacity;
+      replaceCharge(account, { before, after: buffered });
       return request !== undefined && this.#serveCall(request, stream, cancel, handlers);
     };
     try {

@@ -9,7 +9,12 @@
  */
 import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
-import { bufferOverheadBytes, type ConnectionAccount, unlimitedAccount } from "../../../core/limits/connection-budget.ts";
+import {
+  bufferOverheadBytes,
+  type ConnectionAccount,
+  replaceCharge,
+  unlimitedAccount,
+} from "../../../core/limits/connection-budget.ts";
 import { SharedTurns } from "../../../core/limits/turns.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
@@ -110,10 +115,9 @@ class ServerSession implements Http2Session {
       const id = dataStreams[at] as number;
       this.#uploads.get(id)?.charge(bufferOverheadBytes + (id === dataStreams[at - 1] ? 0 : length));
     }
-    if (unfinishedHeaderBytes === this.#unfinishedHeaderBytes) return;
-    this.#account.give(this.#unfinishedHeaderBytes);
+    const before = this.#unfinishedHeaderBytes;
     this.#unfinishedHeaderBytes = unfinishedHeaderBytes;
-    this.#account.charge(unfinishedHeaderBytes);
+    replaceCharge(this.#account, { before, after: unfinishedHeaderBytes });
   }
 
   /**
