@@ -37,10 +37,18 @@ function heapLimit(): number {
   return Math.min(v8().getHeapStatistics().heap_size_limit, given || Number.POSITIVE_INFINITY);
 }
 
+const twoToEightDigits = /^[1-9]\d{1,7}$/;
+
+/** Converts a value of CONSUL_MEMORY_MIB to bytes. Returns undefined if it is no valid size. */
+export function parseMemoryLimit(mebibytes: string): number | undefined {
+  return twoToEightDigits.test(mebibytes) ? Number(mebibytes) * mebibyte : undefined;
+}
+
 /** CONSUL_MEMORY_MIB overrides what the system says. Throws `config-invalid` if it is no size. */
 export function processMemoryLimit(): number {
   const given = grantedEnvironment()["CONSUL_MEMORY_MIB"] ?? "";
-  if (/^[1-9]\d{1,7}$/.test(given)) return Number(given) * mebibyte;
+  const limit = parseMemoryLimit(given);
+  if (limit !== undefined) return limit;
   if (given !== "")
     throw new AgentError("config-invalid", {
       message: `CONSUL_MEMORY_MIB is "${given}"; set it to a number of mebibytes such as 2048, or unset it`,

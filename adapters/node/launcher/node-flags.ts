@@ -1,4 +1,4 @@
-import { controlGroupLimit } from "../../node-api/system/memory.ts";
+import { controlGroupLimit, parseMemoryLimit } from "../../node-api/system/memory.ts";
 import { readOptionalText } from "../../node-api/system/permissions.ts";
 import { isLongRunning } from "./long-running.ts";
 
@@ -22,7 +22,6 @@ const mebibytesMax = 1e8;
 
 /** The flag by which a user sets the size of the heap. V8 accepts "-" and "_". */
 const heapSizeFlag = /max[-_]old[-_]space[-_]size/;
-const numberOfAtLeastTwoDigits = /^[1-9]\d+$/;
 
 /**
  * Gives the heap three quarters of the memory limit. Node would give it half of a container's
@@ -42,6 +41,6 @@ function heapFlags(): string[] {
 function memoryLimitInMebibytes(): number {
   const given = process.env["CONSUL_MEMORY_MIB"] ?? "";
   // An invalid value is ignored here, because the agent reports it when it starts.
-  if (numberOfAtLeastTwoDigits.test(given)) return Number(given);
-  return controlGroupLimit(readOptionalText) / 2 ** 20;
+  const bytes = parseMemoryLimit(given) ?? controlGroupLimit(readOptionalText);
+  return bytes / 2 ** 20;
 }
