@@ -59,7 +59,7 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
   const skip = Network.missing() ?? missingProgram("nft", "nftables");
   const isUpgrade = program.oldPath !== undefined;
   const planned = chosenFaults ?? [...program.shortFaults, ...program.shortFaults, ...program.longFaults];
-  const checks = (Object.keys(checkers) as Check[]).filter((name) => hasFaultsFor(name, program));
+  const checks = (Object.keys(checkers) as Check[]).filter((name) => hasFaultsFor(name, planned));
   describe(`${program.name} under faults`, { skip }, () => {
     let run: Run;
     let folder: string;
@@ -116,10 +116,11 @@ export function describeHistory(program: Program, knownFailures: Partial<Record<
   });
 }
 
-function hasFaultsFor(check: Check, program: Program): boolean {
-  if (check === "DNS and stale reads go on while disks are full") return program.shortFaults.some(fillsDisk);
+function hasFaultsFor(check: Check, planned: readonly FaultKind[]): boolean {
+  if (check === "DNS and stale reads go on while disks are full") return planned.some(fillsDisk);
   // No machine loses power in a short fault.
-  return checkers[check] !== lockLiveness || program.longFaults.length > 0;
+  if (checkers[check] === lockLiveness) return longFaults.some((kind) => planned.includes(kind));
+  return true;
 }
 
 function faultKind(name: string): FaultKind {
