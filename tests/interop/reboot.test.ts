@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { assert, it } from "../support/harness.ts";
 import { findPeer } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { waitFor } from "../support/wait-limit.ts";
+import { waitFor, withWaitLimit } from "../support/wait-limit.ts";
 
 const found = findPeer("consul");
 const skip = "missing" in found ? found.missing : false;
@@ -42,8 +42,6 @@ for (const [name, command] of Object.entries({ Consul: "path" in found ? found.p
     assert.doesNotMatch(server.output, /marking health critical/, "gossip has not noticed the reboot");
     const third = await boot("");
     assert.ok((await sessions()).includes(third));
-    await waitFor(
-      async () => client?.output ?? "",
-      (output) => output.includes("cannot end sessions from before this machine's boot"),
-    );
+    const rebooted = client ?? assert.fail("no client agent runs");
+    await withWaitLimit(rebooted.said(/cannot end sessions from before this machine's boot/), () => rebooted.output);
   });
