@@ -42,11 +42,12 @@ exec "$@" 3>&-`;
 
 /**
  * Watches the process group $1. Each line of input is a number of seconds for which the group may
- * run from now on. The group gets SIGKILL when all of these times have run out. When the input ends,
- * the group gets SIGTERM, and SIGKILL at most $2 seconds later.
+ * run from now on. The group gets SIGKILL when all of these times have run out. When the input
+ * ends, the group gets SIGTERM, and SIGKILL at most $2 seconds later.
  *
- * POSIX has no `read` with a time limit. So the first half of the pipeline starts a `sleep` for each
- * line, and the second half counts those that still run. `jobs` makes the shell forget the others.
+ * POSIX has no `read` with a time limit. So the first half of the pipeline starts a `sleep` for
+ * each line, and the second half counts those that still run. `jobs` makes the shell forget the
+ * finished ones.
  *
  * The script prints "ready" only after the first line. Otherwise the command could start without a
  * time limit, if this process were stopped before it writes that line.

@@ -17,7 +17,7 @@ export async function replaceProcess([program, ...args]) {
   }
 
   const stdio = ["inherit", "inherit", "inherit"];
-  // Windows ends a child with its parent. On Unix, `exitWithParent` watches the IPC channel instead.
+  // Windows ends a child with its parent. On Unix, `exitWithParent` watches the IPC channel.
   const needsChannel = hasProcessManager || !isWindows;
   if (needsChannel) stdio.push("ipc");
   const child = spawn(program, args, {
