@@ -19,7 +19,7 @@
 import { describeMemoryShortage, requirementsOf } from "../../api/requirements.ts";
 import { StateSize } from "../../api/state-size.ts";
 import type { Archiver } from "../../archive/archive.ts";
-import { archiveBytesMax, readArchive } from "../../archive/format.ts";
+import { type ArchiveMeta, archiveBytesMax, readArchive } from "../../archive/format.ts";
 import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../archive/verify.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command } from "../../catalog/model/commands.ts";
@@ -52,7 +52,7 @@ export interface InitialRestoreOptions {
   readonly catalog: Pick<Catalog, "isNew" | "restoringId">;
   readonly members: Pick<Members, "members">;
   readonly raft: Pick<RaftNode, "readIndex" | "whenApplied" | "transferLeadership" | "servers">;
-  readonly queryCache: Pick<QueryCache, "expectLostIndexes">;
+  readonly queryCache: Pick<QueryCache, "limitFutureIndexWaits">;
   readonly archives: Pick<Archiver, "restore">;
 }
 
@@ -63,6 +63,8 @@ export class InitialRestore {
   /** True if the file is that of `consul migrate in`. */
   #isPrepared = false;
   #digest: string | undefined;
+  /** Set by `prepare` at the first start, which verifies the whole file. */
+  #verifiedMeta: ArchiveMeta | undefined;
   #isRestoring = false;
   #rejoinDeadline: Millis = Number.NEGATIVE_INFINITY;
 
@@ -86,8 +88,11 @@ export class InitialRestore {
     const prepared = `${config.dataDir}/${migrationSnapshotPath}`;
     // That file was compared with Consul's log, so it takes precedence over the flag. The command
     // has also asked for -partial if that is needed.
-    if (config.dataDir !== undefined && (await runtime.host?.stat(prepared).catch(() => undefined)) !== undefined)
-      [this.#file, this.#isPrepared] = [prepared, true];
+    const preparedFile = config.dataDir === undefined ? undefined : await runtime.host?.stat(prepared).catch(() => undefined);
+    if (preparedFile !== undefined) {
+      this.#file = prepared;
+      this.#isPrepared = true;
+    }
     const isFirst = await isFirstStart(files, this.#file !== "");
     if (this.#file === "") return {};
     if (!isFirst && config.restore !== "")
@@ -106,6 +111,7 @@ export class InitialRestore {
         const shortage = describeMemoryShortage(requirementsOf(size), runtime.memory?.limits() ?? unlimitedMemory);
         if (shortage !== undefined) logger.log("warn", shortage, { file: this.#file });
         await markAsProconsul(files);
+        this.#verifiedMeta = verified.meta;
       }
       this.#digest = toHex(runtime.crypto.sha256().update(content).digest()).slice(0, digestLength);
       return { restore: this.#digest };
@@ -120,10 +126,14 @@ export class InitialRestore {
   get readInitialState(): (() => Promise<InitialRaftState>) | undefined {
     if (!this.#isPrepared) return undefined;
     return async () => {
-      const [archive] = await this.#read();
-      const meta = await readArchive(this.#options.runtime.crypto, archive(), { onState: () => {} });
+      const meta = this.#verifiedMeta ?? (await this.#readMeta());
       return { servers: meta.servers, term: termAfterMove(meta) };
     };
+  }
+
+  async #readMeta(): Promise<ArchiveMeta> {
+    const [archive] = await this.#read();
+    return readArchive(this.#options.runtime.crypto, archive(), { onState: () => {} });
   }
 
   /**
@@ -168,7 +178,7 @@ export class InitialRestore {
     if (kind === "restoreBegin") this.#isRestoring = this.#options.catalog.isNew;
     if (kind !== "restoreEnd" || !this.#isRestoring) return;
     this.#rejoinDeadline = this.#options.runtime.clock.monotonic() + rejoinTimeout;
-    this.#options.queryCache.expectLostIndexes(this.#rejoinDeadline);
+    this.#options.queryCache.limitFutureIndexWaits(this.#rejoinDeadline);
   }
 
   /**
