@@ -25,7 +25,7 @@ export const clientFlags = {
     placeholder: "path",
     env: "CONSUL_HTTP_TOKEN_FILE",
     group: "connection",
-    help: "File that holds the ACL token. The flag wins over -token.",
+    help: "File that holds the ACL token. This flag takes precedence over -token.",
   },
   "ca-file": {
     kind: "string",
@@ -41,7 +41,7 @@ export const clientFlags = {
     placeholder: "path",
     env: "CONSUL_CAPATH",
     group: "connection",
-    help: "Directory of CA certificates (PEM). -ca-file wins.",
+    help: "Directory of CA certificates (PEM). -ca-file takes precedence.",
   },
   "client-cert": {
     kind: "string",
@@ -49,7 +49,7 @@ export const clientFlags = {
     placeholder: "path",
     env: "CONSUL_CLIENT_CERT",
     group: "connection",
-    help: "Certificate (PEM) to show to an agent that verifies its clients. Needs -client-key.",
+    help: "Certificate (PEM) to present to an agent that verifies its clients. Needs -client-key.",
   },
   "client-key": {
     kind: "string",
@@ -76,14 +76,14 @@ const serverFlags = {
     initial: "",
     placeholder: "name",
     group: "request",
-    help: "Datacenter to ask. Default: that of the agent.",
+    help: "Datacenter to send the request to. Default: the agent's datacenter.",
   },
   stale: {
     kind: "bool",
     initial: false,
     group: "request",
     errorStyle: "strconv",
-    help: "Let any server answer, not just the leader: scales better, and works without a leader, but may lag behind.",
+    help: "Allow any server to respond, not just the leader. This scales better and works without a leader, but the data may be stale.",
   },
 } as const satisfies Flags;
 

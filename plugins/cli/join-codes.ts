@@ -17,7 +17,7 @@ export const inviteFlags = {
   ttl: { kind: "duration", initial: defaultJoinCodeLimits.ttl, help: "How long the code can be used, up to 720h." },
   uses: { kind: "int", initial: defaultJoinCodeLimits.usesMax, help: "How many agents the code admits, up to 1000." },
   list: switchFlag("List the codes by ID, with the agents that used them."),
-  revoke: textFlag("Revoke a code. Agents that have joined stay.", "ID"),
+  revoke: textFlag("Revoke a code. Agents that have already joined are not affected.", "ID"),
 } as const;
 
 /** An issuer, as a command reaches it. */

@@ -30,5 +30,7 @@ export interface AclKindDescriptor {
 /** "auth method". */
 export const nounOf = ({ word }: AclKindDescriptor): string => word.replace("-", " ");
 
-export const descriptionFlag = { description: textFlag("A note for people.", "string") };
-export const noMergeFlag = { "no-merge": switchFlag("Empty every field that no flag gives, instead of keeping it.") };
+export const descriptionFlag = { description: textFlag("A human-readable description.", "string") };
+export const noMergeFlag = {
+  "no-merge": switchFlag("Clear all fields that you do not specify, instead of keeping their values."),
+};

@@ -7,7 +7,7 @@ import { type Call, CommandError, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
 
 export const printFlags = {
-  format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },
+  format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The output format." },
   meta: switchFlag("Also show details such as the hash and the Raft indexes."),
 } as const;
 

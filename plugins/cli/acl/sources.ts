@@ -11,7 +11,7 @@ import type { AclCall } from "./verbs.ts";
 
 export const grantFlags = {
   "policy-name": listFlag("A policy, by its name.", "name"),
-  "policy-id": listFlag("A policy, by the beginning of its ID.", "id"),
+  "policy-id": listFlag("A policy, by its ID or a unique prefix of it.", "id"),
   "service-identity": listFlag("The permissions of this service: to register itself, and to find others.", "service[:dc,dc]"),
   "node-identity": listFlag("The permissions of the agent on this node.", "node:dc"),
   ...templateFlags,
@@ -19,7 +19,7 @@ export const grantFlags = {
 
 export const roleFlags = {
   "role-name": listFlag("A role, by its name.", "name"),
-  "role-id": listFlag("A role, by the beginning of its ID.", "id"),
+  "role-id": listFlag("A role, by its ID or a unique prefix of it.", "id"),
 };
 
 /** Lists by the name of their field. Empty ones are left out, as older agents do not know all. */

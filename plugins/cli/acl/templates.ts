@@ -19,10 +19,10 @@ export const templateFlags = {
 };
 
 export const templateUpdateFlags = {
-  "append-templated-policy": textFlag("Add this templated policy to the present ones.", "name"),
-  "append-templated-policy-file": textFlag("Add the templated policies of this file to the present ones.", "path"),
-  "replace-templated-policy": textFlag("Replace the present templated policies by this one.", "name"),
-  "replace-templated-policy-file": textFlag("Replace the present templated policies by those of this file.", "path"),
+  "append-templated-policy": textFlag("Add this templated policy to the existing ones.", "name"),
+  "append-templated-policy-file": textFlag("Add the templated policies of this file to the existing ones.", "path"),
+  "replace-templated-policy": textFlag("Replace the existing templated policies with this one.", "name"),
+  "replace-templated-policy-file": textFlag("Replace the existing templated policies with those of this file.", "path"),
 };
 
 type Values = FlagValues<typeof templateFlags> & Partial<FlagValues<typeof templateUpdateFlags>>;

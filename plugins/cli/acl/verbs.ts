@@ -132,7 +132,7 @@ export function fieldsToUpdate(flags: { readonly "no-merge": boolean }, fields: 
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => flags["no-merge"] || textOf(value) !== ""));
 }
 
-const idOrName = { id: textFlag("Its ID, or the beginning of it.", "id"), name: textFlag("Its name.", "name") };
+const idOrName = { id: textFlag("Its ID, or a unique prefix of it.", "id"), name: textFlag("Its name.", "name") };
 
 export function byIdOrName(kind: AclKindDescriptor): RecordSelector<typeof idOrName> {
   return { flags: idOrName, example: "-name=shop", find: ({ api, flags }) => findPolicyOrRoleId(api, kind, flags) };

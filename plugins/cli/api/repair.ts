@@ -4,7 +4,7 @@ import { textFlag } from "../flags.ts";
 import { ApiError } from "./api.ts";
 
 export const nodeFlag = {
-  node: textFlag("Ask the agent of this node, instead of the local one.", "name"),
+  node: textFlag("Send the request to the agent on this node instead of the local agent.", "name"),
 } as const;
 
 /** `path` is below /v1/agent/. `node` is "" for the agent that receives the request. */

@@ -9,7 +9,7 @@ import { type Call, CommandError, defineCommand, orFail, refuseArguments } from 
 import { textFlag } from "../flags.ts";
 
 const flags = {
-  "accessor-id": textFlag('Ask about another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),
+  "accessor-id": textFlag('Use another token: its ID, a unique prefix, or "anonymous". Needs acl:read.', "id"),
   format: printFlags.format,
   ...clientFlags,
   datacenter: clientAndServerFlags.datacenter,
@@ -19,10 +19,10 @@ const explain = defineCommand({
   usage: "consul acl explain [options] RESOURCE:ACCESS [NAME]",
   description:
     "Tells whether a token has a permission, which rule of which policy decided, and which rule would allow it. " +
-    "Give the permission as a denial names it.\n\nThe exit code is 0 if the token has the permission, and 2 if it does not.",
+    'Write the permission as it appears in the "Permission denied" error.\n\nThe exit code is 0 if the token has the permission, and 2 if it does not.',
   examples: [
     { purpose: "Find out why a key cannot be written", line: "consul acl explain key:write app/config" },
-    { purpose: "Ask about another token", line: "consul acl explain -accessor-id=$ACCESSOR service:write web" },
+    { purpose: "Check another token", line: "consul acl explain -accessor-id=$ACCESSOR service:write web" },
   ],
   flags,
   flagsAnywhere: true,
@@ -41,7 +41,7 @@ const suggest = defineCommand({
   usage: "consul acl suggest [options]",
   description:
     "Prints the smallest policy that allows what this agent and the servers have denied to a token in the last hour.\n\n" +
-    "Read it before you apply it: the holder of the token chose what to ask for.",
+    "Read it before you apply it: the holder of the token controls which requests were made, and so what the policy allows.",
   examples: [{ purpose: "Draft a policy for a token", line: "consul acl suggest -accessor-id=$ACCESSOR > missing.hcl" }],
   flags,
   async run(call) {

@@ -35,8 +35,8 @@ const chooser: RecordSelector<typeof nameFlag> = {
 const methodFlags = {
   ...nameFlag,
   ...descriptionFlag,
-  "display-name": textFlag("A name for people.", "string"),
-  "max-token-ttl": { kind: "duration", initial: 0, help: "Its tokens end after this time. Default: never." },
+  "display-name": textFlag("A human-readable name.", "string"),
+  "max-token-ttl": { kind: "duration", initial: 0, help: "Tokens from this auth method expire after this time. Default: never." },
   "token-locality": textFlag("Its tokens are valid in this datacenter (the default), or in all.", "local|global"),
   config: textFlag("The settings of its type, in JSON: the text itself, @file, or - for standard input.", "string"),
   "kubernetes-host": textFlag("The address of the Kubernetes API.", "url"),

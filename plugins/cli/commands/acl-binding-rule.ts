@@ -17,7 +17,7 @@ import type { Fields } from "../api/fields.ts";
 import { CommandError } from "../command.ts";
 import { type FlagValues, textFlag } from "../flags.ts";
 
-const idFlag = { id: textFlag("The ID of the binding rule, or the beginning of it.", "id") };
+const idFlag = { id: textFlag("The ID of the binding rule, or a unique prefix of it.", "id") };
 const methodFlag = { method: textFlag("The name of the auth method.", "name") };
 
 const chooser: RecordSelector<typeof idFlag> = {
@@ -33,8 +33,8 @@ const ruleFlags = {
   ...descriptionFlag,
   selector: textFlag("A filter over the login's claims. An empty one matches every login.", "expression"),
   "bind-type": { kind: "string", initial: "service", help: "The login gets a service, node, role, policy or templated-policy." },
-  "bind-name": textFlag(`The name of that. It may hold claims, such as \${value.team}.`, "name"),
-  "bind-vars": { kind: "map", placeholder: "name=value", help: "The variable of a templated policy. It may hold claims." },
+  "bind-name": textFlag(`The name to bind to. It can contain claims, such as \${value.team}.`, "name"),
+  "bind-vars": { kind: "map", placeholder: "name=value", help: "The variable of a templated policy. It can contain claims." },
 } as const;
 
 function fields(flags: FlagValues<typeof ruleFlags>): Fields {

@@ -11,13 +11,13 @@ import { readDataArgument } from "../data-argument.ts";
 export const command = defineCommand({
   usage: "consul acl bootstrap [options] [FILE]",
   description: `
-Makes the first token, which may do everything. This works once. FILE, or - for standard input, holds a UUID that becomes
-the secret; without it the secret is random.
+Creates the first management token, which has unrestricted access. This works only once. FILE, or - for standard input, holds
+a UUID that becomes the secret; without it the secret is random.
 
 If all management tokens are lost, write the reset index from this command's error into the file acl-bootstrap-reset in
 the leader's data directory, and run it again.`,
   examples: [
-    { purpose: "Make the first token", line: "consul acl bootstrap" },
+    { purpose: "Create the first token", line: "consul acl bootstrap" },
     { purpose: "Use a secret of your own", line: "consul acl bootstrap management.token" },
   ],
   flags: { ...printFlags, ...clientAndServerFlags },

@@ -25,7 +25,7 @@ const flags = {
   name: chooser.flags.name,
   ...descriptionFlag,
   rules: textFlag("The rules in HCL or JSON: the text itself, @file, or - for standard input.", "string"),
-  "valid-datacenter": listFlag("A datacenter in which the policy counts. Default: all.", "name"),
+  "valid-datacenter": listFlag("A datacenter in which the policy is valid. Default: all.", "name"),
 };
 
 async function fields({ context, flags: given }: AclCall<typeof flags>): Promise<Fields> {

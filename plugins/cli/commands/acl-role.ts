@@ -40,7 +40,7 @@ export const commands = {
   update: defineUpdateCommand(
     roleDescriptor,
     {
-      description: "Changes a role. Policies and identities are added to the present ones, unless -no-merge is given.",
+      description: "Changes a role. Policies and identities are added to the existing ones, unless -no-merge is given.",
       examples: { "Add a policy": "-name=shop -policy-name=readers" },
       flags: { ...chooser.flags, ...flags, ...templateUpdateFlags, ...noMergeFlag },
       find: chooser.find,

@@ -16,8 +16,8 @@ const paths = new Map([
 export const command = defineCommand({
   usage: "consul acl set-agent-token [options] TYPE TOKEN",
   description: `
-Sets one of the agent's own tokens. TOKEN is the secret, @file, or - for standard input; "" clears the token. The agent
-keeps it over a restart only with acl.enable_token_persistence.
+Sets one of the agent's own tokens. TOKEN is the secret, @file, or - for standard input; "" clears the token. The token
+persists across restarts only with acl.enable_token_persistence.
 
 TYPE is "agent" for the agent's own node, "default" for requests without a token, "dns" for DNS queries,
 "config_file_service_registration" for the services in its files, "replication" for reading from the primary datacenter,

@@ -47,7 +47,7 @@ export const commands = {
   preview: aclCommand(
     "templated-policy preview",
     {
-      description: "Shows the rules that a templated policy stands for.",
+      description: "Shows the rules that a templated policy expands to.",
       examples: { "Show the rules of a service": "-name=builtin/service -var=name:web" },
       flags: { name, var: templateFlags.var, file: templateFlags["templated-policy-file"] },
     },

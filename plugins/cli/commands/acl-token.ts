@@ -21,7 +21,7 @@ import { CommandError, orFail } from "../command.ts";
 import { listFlag, switchFlag, textFlag } from "../flags.ts";
 
 const idFlags = {
-  "accessor-id": textFlag('The AccessorID of the token, the beginning of it, or "anonymous".', "id"),
+  "accessor-id": textFlag('The AccessorID of the token, a unique prefix of it, or "anonymous".', "id"),
   id: textFlag("The name of -accessor-id before Consul 1.15.", "id"),
 };
 
@@ -50,7 +50,7 @@ const create = defineCreateCommand(
       accessor: textFlag("The AccessorID. Default: a random one.", "uuid"),
       secret: textFlag("The SecretID. Default: a random one.", "uuid"),
       local: switchFlag("Make the token valid in this datacenter only."),
-      "expires-ttl": { kind: "duration", initial: 0, help: "The token ends after this time. Default: never." },
+      "expires-ttl": { kind: "duration", initial: 0, help: "The token expires after this time. Default: never." },
     },
   },
   async (call) => {
@@ -71,11 +71,11 @@ const create = defineCreateCommand(
 const read = aclCommand(
   "token read",
   {
-    description: "Shows one token. Another token than your own needs acl:read, and its secret acl:write.",
+    description: "Shows one token. Reading a token other than your own needs acl:read, and seeing its secret needs acl:write.",
     examples: { "Show your own token": "-self", "Show all rules of a token": `${chooser.example} -expanded` },
     flags: {
       ...idFlags,
-      self: switchFlag("Show the token with which this command asks."),
+      self: switchFlag("Show the token that this command uses."),
       expanded: switchFlag("Also show its roles, the rules of its policies, and the agent's defaults. Needs acl:read."),
     },
   },
@@ -120,12 +120,12 @@ const updateFlags = {
   "append-service-identity": listFlag("Add this service identity.", "service[:dc,dc]"),
   "append-node-identity": listFlag("Add this node identity.", "node:dc"),
   "upgrade-legacy": switchFlag(
-    "Remove the rules that a token from before Consul 1.4 has inside. Such tokens and this flag are deprecated.",
+    "Remove the embedded rules of a token from before Consul 1.4. Such tokens and this flag are deprecated.",
   ),
-  "merge-policies": switchFlag("Keep the present policies."),
-  "merge-roles": switchFlag("Keep the present roles."),
-  "merge-service-identities": switchFlag("Keep the present service identities."),
-  "merge-node-identities": switchFlag("Keep the present node identities."),
+  "merge-policies": switchFlag("Keep the existing policies."),
+  "merge-roles": switchFlag("Keep the existing roles."),
+  "merge-service-identities": switchFlag("Keep the existing service identities."),
+  "merge-node-identities": switchFlag("Keep the existing node identities."),
 };
 
 async function changes(call: AclCall<typeof updateFlags>, before: Fields): Promise<Fields> {
@@ -160,8 +160,8 @@ const update = defineUpdateCommand(
   tokenDescriptor,
   {
     description: `
-Changes the permissions or the description of a token. Its secret stays. A flag such as -policy-name replaces that list, and
--append-policy-name extends it. Policies, roles and templated policies that no flag names are kept.
+Changes the permissions or the description of a token. Its secret does not change. A flag such as -policy-name replaces that
+list, and -append-policy-name extends it. Policies, roles and templated policies that no flag names are kept.
 
 A command with -policy-…, -role-…, -service-identity or -node-identity removes the identities that it does not name, as in
 Consul. -merge-service-identities and -merge-node-identities keep them.`,
@@ -192,6 +192,6 @@ export const commands = {
   read,
   update,
   clone,
-  delete: defineDeleteCommand(tokenDescriptor, chooser, "Requests that wait with it end at once."),
+  delete: defineDeleteCommand(tokenDescriptor, chooser, "Blocking queries that use it return immediately."),
   list: defineListCommand(tokenDescriptor, {}),
 };

@@ -11,11 +11,12 @@ const flags: Flags = Object.fromEntries(AGENT_FLAGS.map((flag) => [flag.name, le
 export const command = defineCommand({
   usage: "consul agent [options]",
   description: `
-Runs an agent until it is interrupted. Every node of a cluster runs one. A few of them are servers, which hold the state
-and elect a leader: three or five in production. The others are clients, which pass requests on and run health checks.
+Runs an agent until it is interrupted. Every node of a cluster runs one. A few of them are servers, which hold the state and
+elect a leader: three or five in production. The others are clients, which forward requests to the servers and run health
+checks.
 
-Configuration comes from files (HCL or JSON) and from options, and options win. Lists are added up. SIGHUP or \`consul
-reload\` reads the files again.
+Configuration comes from files (HCL or JSON) and from command-line options. Options take precedence, and lists are
+concatenated. SIGHUP or \`consul reload\` reloads the files.
 
 Exits with 0 after a graceful leave and with 1 otherwise.`,
   examples: [

@@ -10,7 +10,7 @@ import { formatRecord, formatTable } from "../table.ts";
 
 const datacenters = defineCommand({
   usage: "consul catalog datacenters [options]",
-  description: "Lists the datacenters the servers know, sorted by their distance from here.",
+  description: "Lists the datacenters the servers know, sorted by estimated round-trip time.",
   examples: [{ purpose: "List all datacenters", line: "consul catalog datacenters" }],
   flags: clientAndServerFlags,
   async run(call) {
@@ -24,7 +24,7 @@ const datacenters = defineCommand({
 
 const nodes = defineCommand({
   usage: "consul catalog nodes [options]",
-  description: "Lists the nodes in the catalog: all agents, and whatever else was registered there.",
+  description: "Lists the nodes in the catalog: all agents, and any external nodes.",
   examples: [
     { purpose: "List all nodes", line: "consul catalog nodes" },
     { purpose: "List those that run a service, nearest first", line: "consul catalog nodes -service=redis -near=_agent" },
@@ -32,8 +32,8 @@ const nodes = defineCommand({
   ],
   flags: {
     detailed: switchFlag("Print whole IDs, tagged addresses and metadata."),
-    filter: textFlag("Only nodes for which this holds: 'Meta.env == \"prod\"'.", "expression"),
-    near: textFlag("Sort by round-trip time from this node. _agent is the agent asked.", "node"),
+    filter: textFlag("Only nodes that match this expression, such as 'Meta.env == \"prod\"'.", "expression"),
+    near: textFlag("Sort by round-trip time from this node. _agent means the agent that receives the request.", "node"),
     "node-meta": { kind: "map", placeholder: "key=value", help: "Only nodes with this metadata. May be given several times." },
     service: textFlag("Only nodes that run this service: one row for each instance.", "name"),
     ...clientAndServerFlags,

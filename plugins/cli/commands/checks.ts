@@ -12,10 +12,10 @@ import { formatRecord, formatTable } from "../table.ts";
 
 const list = defineCommand({
   usage: "consul checks list [options]",
-  description: "Lists health checks, the worst first, and says since when each has had its status.",
+  description: "Lists health checks, the worst first, with the time of each check's last status change.",
   examples: [
     { purpose: "See what is wrong, and since when", line: "consul checks list -failing" },
-    { purpose: "See all that decides the health of a service", line: "consul checks list -service=web" },
+    { purpose: "List all checks that affect the health of a service", line: "consul checks list -service=web" },
   ],
   flags: {
     failing: switchFlag("Leave out the checks that pass."),
@@ -47,7 +47,7 @@ const checkFlags = { ...nodeFlag, ...clientFlags, datacenter: clientAndServerFla
 
 const read = defineCommand({
   usage: "consul checks read [options] ID",
-  description: "Shows since when a check has had its status, how many times in a row it has failed, and when it runs next.",
+  description: "Shows when a check's status last changed, how many times in a row it has failed, and when it runs next.",
   examples: [{ purpose: "Look at a check of another node", line: "consul checks read -node=api-03 service:web" }],
   flags: checkFlags,
   async run(call) {

@@ -15,11 +15,11 @@ import { type FlagValues, switchFlag, textFlag } from "../flags.ts";
 const kind = textFlag("The kind of entry, such as service-defaults.");
 const name = textFlag("The name of the entry.");
 const casFlags = {
-  cas: switchFlag("Act only if the entry's index still is -modify-index."),
+  cas: switchFlag("Act only if the entry's index still equals -modify-index."),
   "modify-index": {
     kind: "uint",
     initial: 0n,
-    help: "The index that -cas compares. `consul config read` shows it as ModifyIndex. In a write, 0 stands for no entry.",
+    help: "The index that -cas compares. `consul config read` shows it as ModifyIndex. In a write, 0 means that the entry must not exist.",
   },
 } as const;
 
@@ -83,7 +83,8 @@ const list = defineCommand({
 
 const remove = defineCommand({
   usage: "consul config delete [options] (-kind KIND -name NAME | -filename FILE)",
-  description: "Deletes a config entry; that it did not exist is no error. An entry that others depend on cannot be deleted.",
+  description:
+    "Deletes a config entry. It is not an error if it does not exist. An entry that others depend on cannot be deleted.",
   examples: [{ purpose: "Delete an entry", line: "consul config delete -kind service-defaults -name web" }],
   flags: {
     kind,

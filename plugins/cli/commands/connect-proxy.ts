@@ -20,11 +20,11 @@ const flags = {
   "sidecar-for": { ...textFlag("Run the registered sidecar of this service.", "id"), env: "CONNECT_SIDECAR_FOR" },
   "proxy-id": { ...textFlag("Run the proxy that is registered with this ID.", "id"), env: "CONNECT_PROXY_ID" },
   service: textFlag("Act as this service, and take the configuration from flags.", "name"),
-  upstream: listFlag("Offer a service here. NAME.query is a prepared query.", "name:[host:]port"),
+  upstream: listFlag("Expose an upstream service on a local port. NAME.query is a prepared query.", "name:[host:]port"),
   listen: textFlag("Accept connections from the mesh here. Needs -service-addr.", "address"),
   "service-addr": textFlag("Address of the local program that gets those connections.", "address"),
   register: switchFlag("Register the proxy while it runs. Needs -service and -listen."),
-  "register-id": textFlag("End of the registered ID, to tell several proxies apart.", "suffix"),
+  "register-id": textFlag("A suffix for the registered ID, to distinguish several proxies.", "suffix"),
   "log-level": { kind: "string", initial: "INFO", placeholder: "level", help: "TRACE, DEBUG, INFO, WARN or ERROR." },
   "log-json": switchFlag("Write the log as JSON."),
   "pprof-addr": textFlag("Has no effect, because only Go has pprof.", "address"),
@@ -34,7 +34,7 @@ const flags = {
 export const command = defineCommand({
   usage: "consul connect proxy [options]",
   description: `
-Runs a proxy until interrupted, so that a program takes part in the mesh without knowing of it. The proxy accepts mutual TLS
+Runs a proxy until interrupted, so that an unmodified program can take part in the service mesh. The proxy accepts mutual TLS
 from the services that intentions allow, and offers other services at local ports.
 
 Its token needs service:write for its own service, and service:read and node:read for the instances of its upstreams.`,

@@ -13,11 +13,11 @@ import { consoleHandlers } from "../console-proxy.ts";
 export const command = defineCommand({
   usage: "consul console [options]",
   description: `
-Serves the web UI on this machine until interrupted, and passes its calls to the agent at -http-addr. That agent may be a
-real Consul, and needs no change.
+Serves the web UI on this machine until interrupted, and forwards its API requests to the agent at -http-addr. That agent can
+also be an unmodified Consul agent.
 
-With a token or other credentials, the page acts with them. Its address then holds a secret, which keeps other users of this
-machine out.`,
+If you pass a token or other credentials, the web UI uses them. Its URL then contains a secret, so that other users of this
+machine cannot access it.`,
   examples: [{ purpose: "Look at a cluster", line: "consul console -http-addr=https://consul.example.com" }],
   flags: {
     port: { kind: "int", initial: 8585, help: "Port of 127.0.0.1 on which the web UI is served. 0 picks a free one." },

@@ -23,7 +23,8 @@ const flags = {
 export const command = defineCommand({
   usage: "consul debug [options]",
   description: `
-Records an agent's settings, members, log, metrics, and CPU and heap profiles. An interrupt saves what has arrived.
+Records an agent's settings, members, log, metrics, and CPU and heap profiles. If you interrupt the command, it saves the data
+collected so far.
 
 Profiles need enable_debug at the agent. With ACLs, the token needs agent:read, node:read and operator:read instead.`,
   examples: [

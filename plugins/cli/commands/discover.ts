@@ -9,14 +9,15 @@ import { formatTable } from "../table.ts";
 export const command = defineCommand({
   usage: 'consul discover [options] [NAME | "provider=NAME key=value ..."]',
   description: `
-Prints the addresses that an entry of retry_join would find on this machine, one in each line. It needs no agent, and joins
-nobody. With the name of a provider alone, prints its keys. Without an argument, lists the providers.`,
+Prints the addresses that an entry of retry_join would find on this machine, one per line. It needs no agent, and does not
+join a cluster. Given only the name of a provider, it prints that provider's keys. Without an argument, it lists the
+providers.`,
   examples: [
     { purpose: "See the keys of a provider", line: "consul discover aws" },
     { purpose: "Try an entry", line: 'consul discover "provider=aws tag_key=role tag_value=consul"' },
   ],
   flags: {
-    wan: switchFlag("Ask as for retry_join_wan."),
+    wan: switchFlag("Resolve the entry as retry_join_wan would."),
     ...pluginFlags,
   },
   flagsAnywhere: true,

@@ -17,12 +17,12 @@ const warningCodePattern = /^.+[.-][a-z0-9]+$/;
 export const command = defineCommand({
   usage: "consul doctor [options] [SERVICE]",
   description: `
-Says what is wrong with this agent and the cluster, and how to fix it. It lists the warnings of the agents, and checks the
-quorum, members, ports, releases, clocks, ACLs, TLS, gossip encryption, backups and services. With SERVICE, it says for each
-instance why DNS and health queries do or do not return it. It only reads, and also works with Consul.
+Reports problems with this agent and the cluster, and how to fix them. It lists the warnings of the agents, and checks the
+quorum, members, ports, releases, clocks, ACLs, TLS, gossip encryption, backups and services. With SERVICE, it explains for
+each instance why DNS and health queries do or do not return it. The command is read-only, and also works with Consul.
 
-Exits with 0 if it finds nothing, with 2 if it has findings, and with 1 if the agent does not answer. With ACLs, use a token with
-the policy builtin/global-read-only.`,
+Exits with 0 if it finds no problems, with 2 if it has findings, and with 1 if the agent does not respond. With ACLs, use a
+token with the policy builtin/global-read-only.`,
   examples: [
     { purpose: "Check the cluster", line: "consul doctor" },
     { purpose: "Find out why an instance of web is missing from DNS", line: "consul doctor web" },

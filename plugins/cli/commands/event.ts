@@ -11,13 +11,13 @@ import { textFlag } from "../flags.ts";
 export const command = defineCommand({
   usage: "consul event [options] [payload]",
   description: `
-Fires an event, which reaches every agent of the datacenter within seconds: those that are there, and no others later. An
-agent keeps the last 256; consul watch -type=event runs a program for each.
+Fires an event, which reaches every agent of the datacenter within seconds. Agents that are offline do not receive it later.
+Each agent keeps the last 256 events. Use consul watch -type=event to run a program for each event.
 
-The payload may be left out. Name, payload and filters together have to fit into some 400 bytes: point at larger things, say
-by a key of the KV store.`,
+The payload is optional. The name, payload and filters together are limited to about 400 bytes, so store larger data
+elsewhere, such as in the KV store, and send its key.`,
   examples: [
-    { purpose: "Tell everyone of a release", line: "consul event -name=deploy 1.2.3" },
+    { purpose: "Announce a release to all agents", line: "consul event -name=deploy 1.2.3" },
     { purpose: "Tell only agents with a web service in production", line: "consul event -name=deploy -service=^web -tag=^prod$" },
   ],
   flags: {

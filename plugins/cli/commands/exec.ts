@@ -22,12 +22,12 @@ import { createLockSession, type LockSession } from "../lock/session.ts";
 const flags = {
   ...filterFlags,
   prefix: { kind: "string", initial: "_rexec", help: "Prefix of the KV store for the job and its results." },
-  shell: { kind: "bool", initial: true, help: "Run the command by a shell ($SHELL, /bin/sh or cmd) on each node." },
+  shell: { kind: "bool", initial: true, help: "Run the command in a shell ($SHELL, /bin/sh or cmd) on each node." },
   verbose: switchFlag("Print each step."),
   wait: {
     kind: "duration",
     initial: 2000,
-    help: "It is over when nothing was heard for so long; twice as long while nodes are known to be at work.",
+    help: "Stop waiting after this long without a response, or twice as long while nodes are known to be running the command.",
   },
   "wait-repl": { kind: "duration", initial: 200, help: "Pause between writing the job and notifying the nodes." },
   ...clientAndServerFlags,
@@ -39,8 +39,8 @@ export const command = defineCommand({
 Runs a command, or a script from standard input (-), on every node whose agent allows it (disable_remote_exec = false; the
 default is true), and shows what they print. Exits with 2 when it failed on any of them.`,
   examples: [
-    { purpose: "Ask all machines for their load", line: "consul exec uptime" },
-    { purpose: "Run a script where the web service is", line: "consul exec -service=web - < restart.sh" },
+    { purpose: "Show the load of all machines", line: "consul exec uptime" },
+    { purpose: "Run a script on the nodes of the web service", line: "consul exec -service=web - < restart.sh" },
   ],
   flags,
   run,

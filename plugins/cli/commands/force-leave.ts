@@ -9,12 +9,12 @@ const usage = "consul force-leave [options] name";
 export const command = defineCommand({
   usage,
   description: `
-Moves a failed member to the state "left", so that nobody waits for it to come back. A member that is alive refutes it and
-stays. In the pool of all datacenters, names are "node.datacenter".`,
-  examples: [{ purpose: "Give up a broken machine", line: "consul force-leave worker-07" }],
+Moves a failed member to the state "left", so that the other agents stop trying to reconnect to it. A member that is still
+alive stays in the cluster. In the WAN pool, names have the form "node.datacenter".`,
+  examples: [{ purpose: "Remove a broken machine", line: "consul force-leave worker-07" }],
   flags: {
     prune: switchFlag("Also remove it from the list of members at once."),
-    wan: switchFlag("Act only in the pool of all datacenters. Servers only."),
+    wan: switchFlag("Apply only to the WAN pool. Servers only."),
     ...clientFlags,
     ...partitionFlags,
   },

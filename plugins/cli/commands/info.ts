@@ -7,7 +7,7 @@ import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 
 export const command = defineCommand({
   usage: "consul info [options]",
-  description: "Prints what the agent counts about itself: build, Raft, the gossip pools and the runtime, each in a group.",
+  description: "Prints the agent's statistics, grouped by subsystem: build, Raft, the gossip pools and the runtime.",
   examples: [{ purpose: "See the state of the agent", line: "consul info" }],
   flags: clientFlags,
   async run(call) {

@@ -33,8 +33,8 @@ import { formatTable } from "../table.ts";
 const check = defineCommand({
   usage: "consul intention check [options] SRC DST",
   description: `
-Tells whether the service SRC may connect to the service DST. The exit code is 0 if it may, 1 if it may not, and 2 if there
-is no answer.`,
+Tells whether the service SRC may connect to the service DST. The exit code is 0 if it may, 1 if it may not, and 2 if the
+check could not be performed.`,
   examples: [{ purpose: "Ask whether web may connect to db", line: "consul intention check web db" }],
   flags: allSharedFlags,
   async run(call) {
@@ -67,8 +67,8 @@ const flags = {
 const create = defineCommand({
   usage: "consul intention create [options] SRC DST | -file FILE...",
   description: `
-Allows or denies new connections from the service SRC to the service DST. Either may be "*". The intention with the most
-exact names decides.`,
+Allows or denies new connections from the service SRC to the service DST. Either may be "*". The most specific intention takes
+precedence.`,
   examples: [
     { purpose: "Let web connect to db", line: "consul intention create web db" },
     { purpose: "Keep all others out", line: "consul intention create -deny '*' db" },
@@ -121,7 +121,7 @@ async function fromFiles({ context, args }: CreateCall): Promise<readonly ApiInt
 
 const remove = defineCommand({
   usage: "consul intention delete [options] SRC DST | ID",
-  description: "Deletes an intention. A less exact one decides from then on, or else the default.",
+  description: "Deletes an intention. A less specific intention then applies, or the default policy if there is none.",
   examples: [{ purpose: "Delete the intention from web to db", line: "consul intention delete web db" }],
   flags: allSharedFlags,
   async run(call) {
@@ -194,7 +194,7 @@ const list = defineCommand({
 
 const match = defineCommand({
   usage: "consul intention match [options] SRC|DST",
-  description: 'Lists the intentions that apply to a service, also through "*", in the order in which they are tried.',
+  description: 'Lists the intentions that apply to a service, including wildcard ("*") intentions, in order of precedence.',
   examples: [
     { purpose: "List the rules for connections to db", line: "consul intention match db" },
     { purpose: "List the rules for connections from web", line: "consul intention match -source web" },

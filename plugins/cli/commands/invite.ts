@@ -10,12 +10,12 @@ const path = "/v1/operator/invites";
 export const command = defineCommand({
   usage: "consul invite [options]",
   description: `
-Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
-gossip key and the addresses of the servers. In a cluster from \`consul tls init\`, a client also gets the CA, a certificate and
-an agent token for its own name.
+Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` exchanges the code for the datacenter,
+the gossip key and the addresses of the servers. In a cluster that was set up with \`consul tls init\`, a client also gets the
+CA, a certificate and an agent token for its own name.
 
-A server makes the code; a client agent asks one. The new machine must reach that server's server port (8300). A code is
-shown only once.`,
+A server creates the code; a client agent forwards the request to a server. The new machine must be able to reach that
+server's RPC port (8300). A code is shown only once.`,
   examples: [
     { purpose: "Admit one agent within an hour", line: "consul invite" },
     { purpose: "Admit twenty agents within ten minutes", line: "consul invite -uses=20 -ttl=10m" },

@@ -10,7 +10,7 @@ import { hasProviderKey, joinDiscoveryArguments, loadAutoJoinProviders, pluginFl
 import { switchFlag } from "../flags.ts";
 
 const flags = {
-  wan: switchFlag("Join the pool of servers of all datacenters. Servers only."),
+  wan: switchFlag("Join the WAN pool, which contains the servers of all datacenters. Servers only."),
   ...pluginFlags,
   ...clientFlags,
   ...partitionFlags,
@@ -21,9 +21,10 @@ const usage = "consul join [options] address ...";
 export const command = defineCommand({
   usage,
   description: `
-Makes the agent join a cluster through any of its members. One address that answers is enough; the rest is gossip.
+Makes the agent join a cluster through any of its members. One reachable address is enough, because the agent discovers the
+other members through gossip.
 
-An address may name a provider, as in retry_join. This command asks the provider, with your own files and credentials, and
+An address may name a provider, as in retry_join. This command queries the provider, with your own files and credentials, and
 gives the agent only the addresses.`,
   examples: [
     { purpose: "Join through a member", line: "consul join 10.0.0.5" },

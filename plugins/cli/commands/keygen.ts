@@ -8,8 +8,9 @@ const keyBytes = 32;
 
 export const command = defineCommand({
   usage: "consul keygen",
-  description: "Prints a new random key for the `encrypt` setting: 32 bytes in base64. Every agent of a cluster needs the same.",
-  examples: [{ purpose: "Make a key", line: "consul keygen" }],
+  description:
+    "Prints a new random key for the `encrypt` setting: 32 bytes in base64. All agents of a cluster must use the same key.",
+  examples: [{ purpose: "Generate a key", line: "consul keygen" }],
   flags: {},
   run({ context }) {
     printLine(context, newGossipKey(context));

@@ -14,16 +14,18 @@ import { commandHelp } from "../command-help.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 
 const flags = {
-  install: textFlag("Install a key on all members. It decrypts from then on.", "key"),
+  install: textFlag("Install a key on all members. They can then decrypt messages with it.", "key"),
   use: textFlag("Encrypt with this key from now on. It must have been installed on all members before.", "key"),
-  remove: textFlag("Remove a key from all members. The one that encrypts cannot be removed.", "key"),
+  remove: textFlag("Remove a key from all members. The primary key, which encrypts messages, cannot be removed.", "key"),
   list: switchFlag("List all keys, and how many members hold each."),
-  "list-primary": switchFlag("List the keys that encrypt, and how many members use each."),
-  "local-only": switchFlag("Ask only this datacenter's LAN pool. For -list alone: keys are changed everywhere or nowhere."),
+  "list-primary": switchFlag("List the primary keys, and how many members use each."),
+  "local-only": switchFlag(
+    "Query only this datacenter's LAN pool. Valid only with -list, because changes always apply to all pools.",
+  ),
   "relay-factor": {
     kind: "int",
     initial: 0,
-    help: "Let each member answer through so many others as well, for networks that lose answers. 0 to 5.",
+    help: "Have each member also relay its response through this many other members (0 to 5), for networks with packet loss.",
   },
   ...clientFlags,
 } as const;
@@ -34,17 +36,17 @@ const path = "/v1/operator/keyring";
 export const command = defineCommand({
   usage: "consul keyring [options]",
   description: `
-Manages the keys that encrypt gossip, where encryption is on. A change reaches every member of the LAN and the WAN pools of all
-datacenters, so it is made once, at any server; client agents refuse.
+Manages the gossip encryption keys, if encryption is enabled. A change reaches every member of the LAN and WAN pools of all
+datacenters, so run the command once, against any server. Client agents reject changes.
 
 To rotate a key without an interruption: install the new one, use it, remove the old one. Repeat a step until it succeeds,
 because -list also counts a member that could not store a key. A member that joins meanwhile may miss the key, so check -list
 before -use. Then put the new key into "encrypt" and into your backup.
 
-The exit code is 1 when a member refused or did not answer.`,
+The exit code is 1 if a member returned an error or did not respond.`,
   examples: [
     { purpose: "See which keys there are, and that all members have them", line: "consul keyring -list" },
-    { purpose: "Install a key that consul keygen has made", line: "consul keyring -install=KEY" },
+    { purpose: "Install a key from consul keygen", line: "consul keyring -install=KEY" },
   ],
   flags,
   run,

@@ -8,7 +8,7 @@ import { switchFlag } from "../flags.ts";
 export const command = defineCommand({
   usage: "consul kv delete [options] KEY_OR_PREFIX",
   description: `
-Deletes a key; that it did not exist is no error. With -recurse the argument is a prefix, not a folder: "foo" also
+Deletes a key. It is not an error if it does not exist. With -recurse the argument is a prefix, not a directory: "foo" also
 deletes "foobar", while "foo/" does not.`,
   examples: [
     { purpose: "Delete a key", line: "consul kv delete redis/config/connections" },
@@ -16,7 +16,7 @@ deletes "foobar", while "foo/" does not.`,
     { purpose: "Delete a key unless it changed", line: "consul kv delete -cas -modify-index=844 redis/config/connections" },
   ],
   flags: {
-    cas: switchFlag("Delete only if the key's index still is -modify-index."),
+    cas: switchFlag("Delete only if the key's index still equals -modify-index."),
     "modify-index": {
       kind: "uint",
       initial: 0n,

@@ -10,8 +10,8 @@ import { defineCommand, keyArgument, orFail, printLine, withoutLeadingSlash } fr
 export const command = defineCommand({
   usage: "consul kv export [options] [PREFIX]",
   description: `
-Prints every pair whose key starts with PREFIX as a JSON array of key, flags and value, the value in base64. Without
-PREFIX all of them. Sessions and indexes are not part of it.`,
+Prints every pair whose key starts with PREFIX as a JSON array of key, flags and value, the value in base64. Without PREFIX,
+it exports all keys. Sessions and indexes are not exported.`,
   examples: [
     { purpose: "Save a tree", line: "consul kv export redis/ > redis.json" },
     { purpose: "Copy everything to another cluster", line: "consul kv export | consul kv import -http-addr=10.0.0.9:8500 -" },

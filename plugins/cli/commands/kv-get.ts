@@ -12,8 +12,9 @@ export const command = defineCommand({
   description: `
 Prints the value stored at a key, followed by a newline. A key that does not exist is an error.
 
-With -recurse the argument is a prefix and may be left out. -keys lists names like a directory: those with a separator
-beyond the prefix are shown once, cut after it. -keys with -recurse lists all names in full.`,
+With -recurse the argument is a prefix and may be left out. -keys lists key names like a directory listing: each name is
+truncated after the first separator that follows the prefix, and duplicates are removed. -keys with -recurse lists all names
+in full.`,
   examples: [
     { purpose: "Read a value", line: "consul kv get redis/config/connections" },
     { purpose: "See its indexes and who holds its lock", line: "consul kv get -detailed redis/config/connections" },
@@ -22,13 +23,13 @@ beyond the prefix are shown once, cut after it. -keys with -recurse lists all na
   ],
   flags: {
     base64: switchFlag("Print values in base64."),
-    detailed: switchFlag("Print everything known of each pair: indexes, flags, session."),
+    detailed: switchFlag("Also print each key's metadata: indexes, flags, session."),
     keys: switchFlag("Print the names below the prefix, not the values."),
     recurse: switchFlag("Print every pair whose key starts with the argument."),
     separator: {
       kind: "string",
       initial: "/",
-      help: 'With -keys: cut names after the first of these beyond the prefix. "" lists all of them.',
+      help: 'With -keys: truncate names after the first occurrence of this separator that follows the prefix. "" lists all names in full.',
     },
     ...allSharedFlags,
   },

@@ -16,7 +16,7 @@ const flags = {
   disable: switchFlag("Switch the history off for the given prefix, and delete its earlier versions."),
   enable: switchFlag("Switch the history on for the given prefix."),
   prefixes: switchFlag("List the prefixes for which the history is switched on or off."),
-  format: { kind: "string", initial: "pretty", help: "The form of the output: pretty or json." },
+  format: { kind: "string", initial: "pretty", help: "The output format: pretty or json." },
   version: { kind: "uint", initial: 0n, help: "Print the whole value of this version." },
   ...allSharedFlags,
 } as const;
@@ -27,8 +27,8 @@ const history = defineCommand({
 Lists the versions of a key that the servers have kept, newest first, also after the key was deleted. The number of a
 version is the ModifyIndex that the key had.
 
-The servers keep earlier versions only below the prefixes that -enable has named, and of all keys in dev mode. A deleted
-secret stays readable there, also in snapshots.`,
+The servers keep earlier versions only for prefixes that you have enabled with -enable, or for all keys in dev mode. A deleted
+secret remains readable in the history, and in snapshots.`,
   examples: [
     { purpose: "Keep versions from now on", line: "consul kv history -enable redis/" },
     { purpose: "List the versions", line: "consul kv history redis/config" },
@@ -114,8 +114,8 @@ function preview(text: string | undefined): string {
 const diff = defineCommand({
   usage: "consul kv diff [options] KEY [FROM [TO]]",
   description: `
-Prints the difference between two versions of a key as a unified diff. TO is the newest version unless it is given, and
-FROM the one before that. "consul kv history" lists the versions.`,
+Prints the difference between two versions of a key as a unified diff. TO defaults to the newest version, and FROM to the
+version before TO. "consul kv history" lists the versions.`,
   examples: [
     { purpose: "See the last change", line: "consul kv diff redis/config" },
     { purpose: "Compare two versions", line: "consul kv diff redis/config 418 502" },
@@ -165,7 +165,7 @@ at the same time. "consul kv history" lists the versions.`,
     { purpose: "Undo a deletion", line: "consul kv restore redis/config" },
   ],
   flags: {
-    version: { kind: "uint", initial: 0n, help: "The version to bring back. For a deleted key, the default is its last value." },
+    version: { kind: "uint", initial: 0n, help: "The version to restore. For a deleted key, the default is its last value." },
     ...allSharedFlags,
   },
   flagsAnywhere: true,

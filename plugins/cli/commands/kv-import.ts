@@ -14,8 +14,8 @@ import { textFlag } from "../flags.ts";
 export const command = defineCommand({
   usage: "consul kv import [options] DATA",
   description: `
-Writes the pairs of a JSON array as \`consul kv export\` prints it. Keys that exist are replaced, others are left alone. The
-pairs are written one after another: after a failure, those before it are in place.
+Writes the pairs of a JSON array as \`consul kv export\` prints it. Existing keys are overwritten, and keys that are not in
+DATA are left unchanged. The import is not atomic: if a write fails, the earlier writes remain.
 
 DATA is the JSON itself, @path for a file's content, or - for standard input.`,
   examples: [
@@ -24,7 +24,7 @@ DATA is the JSON itself, @path for a file's content, or - for standard input.`,
     { purpose: "Read from another command", line: "cat redis.json | consul kv import -" },
   ],
   flags: {
-    prefix: textFlag("Write the keys below this folder."),
+    prefix: textFlag("Import the keys under this prefix."),
     ...allSharedFlags,
   },
   async run(call) {

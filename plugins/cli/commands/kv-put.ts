@@ -29,15 +29,15 @@ DATA is taken as it is, except that @path stands for a file's content and - for 
   flags: {
     acquire: switchFlag("Take the key's lock for -session, creating the key when it is missing."),
     base64: switchFlag("DATA is base64; store what it decodes to."),
-    cas: switchFlag("Write only if the key's index still is -modify-index."),
+    cas: switchFlag("Write only if the key's index still equals -modify-index."),
     flags: { kind: "uint", initial: 0n, help: "A 64-bit number stored with the value, for the application's own use." },
     "modify-index": {
       kind: "uint",
       initial: 0n,
-      help: "The index that -cas compares. `consul kv get -detailed` shows it as ModifyIndex. 0 stands for no key.",
+      help: "The index that -cas compares. `consul kv get -detailed` shows it as ModifyIndex. 0 means that the key must not exist.",
     },
-    release: switchFlag("Give up the key's lock, held by -session."),
-    session: textFlag("The session that -acquire and -release are about.", "id"),
+    release: switchFlag("Release the key's lock, which -session holds."),
+    session: textFlag("The session for -acquire and -release.", "id"),
     ...allSharedFlags,
   },
   async run(call) {

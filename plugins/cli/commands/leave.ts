@@ -8,14 +8,14 @@ export const command = defineCommand({
   usage: "consul leave [options]",
   description: `
 Makes the agent leave the cluster gracefully and shut down. The others see it as "left", not as "failed"; a server is also
-removed from Raft. Waits until that is done.
+removed from Raft. The command waits until the agent has left.
 
-A server does not leave when the other servers could not go on without it: when they would be no quorum, or when it is the
-only one. Stop the agent then, without leaving, and it takes its place again when it starts.`,
+A server refuses to leave if it is the only one, or if the remaining servers would have no quorum. In that case, stop the
+agent without leaving. It rejoins the cluster when you restart it.`,
   examples: [{ purpose: "Stop the local agent for good", line: "consul leave" }],
   flags: {
     force: switchFlag(
-      "Leave even where the other servers cannot go on without this one. The datacenter's data is then lost to them.",
+      "Leave even if the remaining servers cannot continue without this one. They then lose access to the datacenter's data.",
     ),
     ...clientFlags,
   },

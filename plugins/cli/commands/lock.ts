@@ -24,22 +24,22 @@ import { Semaphore } from "../lock/semaphore.ts";
 import { cleanupTimeout, createLockSession, type LockSession } from "../lock/session.ts";
 
 const flags = {
-  "child-exit-code": switchFlag("Exit with 2 when the child failed; otherwise that is not looked at."),
+  "child-exit-code": switchFlag("Exit with 2 if the child fails. By default, a failure of the child is ignored."),
   "monitor-retry": {
     kind: "int",
     initial: 3,
-    help: "How often, a second apart, an agent that fails is asked again whether the lock is still held. 0: the first failure loses it.",
+    help: "How many times to retry, one second apart, if the agent returns an error while the lock is monitored. With 0, the first error counts as a lost lock.",
   },
-  n: { kind: "int", initial: 1, help: "How many may hold it at a time. More than 1 makes it a semaphore." },
-  name: textFlag("Name of the session. Default: made from the child and the prefix."),
-  "pass-stdin": switchFlag("Give the child our standard input."),
+  n: { kind: "int", initial: 1, help: "The maximum number of concurrent holders. A value above 1 creates a semaphore." },
+  name: textFlag("Name of the session. Default: derived from the child and the prefix."),
+  "pass-stdin": switchFlag("Pass standard input to the child."),
   shell: {
     kind: "bool",
     initial: true,
-    help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
+    help: "Run the child in a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
   },
-  timeout: { kind: "duration", initial: 0, help: "Give up when it is not held after so long. Default: wait forever." },
-  try: { kind: "duration", initial: 0, help: "The old name of -timeout, which wins." },
+  timeout: { kind: "duration", initial: 0, help: "Give up if the lock is not acquired within this time. Default: wait forever." },
+  try: { kind: "duration", initial: 0, help: "The old name of -timeout. If both are set, -timeout takes precedence." },
   verbose: switchFlag("Print each step."),
   ...clientAndServerFlags,
 } as const;
@@ -47,16 +47,17 @@ const flags = {
 export const command = defineCommand({
   usage: "consul lock [options] prefix child...",
   description: `
-Waits for the lock at a prefix of the KV store, runs the child with CONSUL_LOCK_HELD=true, and releases the lock when it ended.
-CONSUL_LOCK_FENCE is a number that is greater for each later holder.
+Waits for the lock at a prefix of the KV store, runs the child with CONSUL_LOCK_HELD=true, and releases the lock when the
+child exits. CONSUL_LOCK_FENCE contains a fencing token, a number that increases with each new holder.
 
-When the child exits by itself, programs that it has started in the background keep running.
-When the lock is lost, a signal ends the child, or we are interrupted or killed, the child's process group gets SIGTERM, and within 5 seconds SIGKILL.
-On Windows it is killed at once. After a lost lock, or if the child cannot be started, the exit code is 1.
+When the child exits by itself, programs that it has started in the background keep running. If the lock is lost, a signal
+terminates the child, or this command is interrupted or killed, the child's process group receives SIGTERM, followed by
+SIGKILL within 5 seconds. On Windows it is killed at once. After a lost lock, or if the child cannot be started, the exit code
+is 1.
 
-With -n, that many may hold it at the same time; all who compete for one prefix have to say the same number.`,
+With -n, up to that many processes can hold the lock at the same time. All contenders for a prefix must use the same number.`,
   examples: [
-    { purpose: "Let one machine at a time make a backup", line: "consul lock backups/db ./backup.sh" },
+    { purpose: "Run a backup on one machine at a time", line: "consul lock backups/db ./backup.sh" },
     { purpose: "Restart at most three machines at a time", line: "consul lock -n=3 restarts 'systemctl restart web'" },
   ],
   flags,

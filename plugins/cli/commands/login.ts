@@ -14,14 +14,14 @@ import { isPipeOrDevice } from "../output-path.ts";
 export const command = defineCommand({
   usage: "consul login [options]",
   description: `
-Shows a JWT to an auth method, and writes the secret of a new token to a file that only its owner can read. The binding
-rules of the auth method decide the token's permissions. "consul logout" ends the token.`,
+Presents a JWT to an auth method, and writes the secret of a new token to a file that only its owner can read. The binding
+rules of the auth method decide the token's permissions. "consul logout" deletes the token.`,
   examples: [
     { purpose: "Log in from a build", line: "consul login -method=ci -bearer-token-file=job.jwt -token-sink-file=consul.token" },
   ],
   flags: {
     method: textFlag("The name of the auth method.", "name"),
-    type: textFlag("The type of the auth method. Both types log in alike.", "jwt|kubernetes"),
+    type: textFlag("The type of the auth method. The login works the same way for both types.", "jwt|kubernetes"),
     "bearer-token-file": textFlag("The file that holds the JWT.", "path"),
     "token-sink-file": textFlag("The file for the new secret.", "path"),
     meta: { kind: "map", placeholder: "key=value", help: "A note for the token's description." },

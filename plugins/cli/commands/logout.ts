@@ -5,7 +5,7 @@ import { defineCommand, orFail, refuseArguments } from "../command.ts";
 
 export const command = defineCommand({
   usage: "consul logout [options]",
-  description: 'Deletes the token with which this command asks. It must have come from "consul login".',
+  description: 'Deletes the token that this command uses. It must have come from "consul login".',
   examples: [{ purpose: "Log out at the end of a build", line: "consul logout -token-file=consul.token" }],
   flags: clientAndServerFlags,
   async run(call) {

@@ -14,8 +14,9 @@ import { switchFlag, textFlag } from "../flags.ts";
 export const command = defineCommand({
   usage: "consul maint [options]",
   description: `
-In maintenance a node or service carries a critical check, so that DNS and health queries leave it out. It survives a
-restart of the agent. Without options, lists what is in maintenance here.`,
+Puts a node or service into maintenance mode. This adds a critical check, which excludes it from DNS and from queries for
+healthy instances. Maintenance mode persists across restarts of the agent. Without options, the command lists what is in
+maintenance on this agent.`,
   examples: [
     { purpose: "Take the node out", line: 'consul maint -enable -reason="replacing a disk"' },
     { purpose: "Take one service out", line: "consul maint -enable -service=redis1" },
@@ -24,10 +25,10 @@ restart of the agent. Without options, lists what is in maintenance here.`,
     { purpose: "Put the node back", line: "consul maint -disable" },
   ],
   flags: {
-    disable: switchFlag("End maintenance."),
-    enable: switchFlag("Begin maintenance."),
-    reason: textFlag("With -enable: shown to whoever wonders why.", "text"),
-    service: textFlag("This service of the agent, by ID, instead of the whole node.", "id"),
+    disable: switchFlag("Disable maintenance mode."),
+    enable: switchFlag("Enable maintenance mode."),
+    reason: textFlag("With -enable: the reason for the maintenance, shown to other operators.", "text"),
+    service: textFlag("Apply to the service with this ID instead of the whole node.", "id"),
     ...nodeFlag,
     ...clientFlags,
     datacenter: clientAndServerFlags.datacenter,

@@ -13,13 +13,13 @@ import { switchFlag, textFlag } from "../flags.ts";
 import { formatTable } from "../table.ts";
 
 const flags = {
-  detailed: switchFlag("Print all tags of each member instead of the columns made from them."),
+  detailed: switchFlag("Print all tags of each member instead of the default columns."),
   evidence: switchFlag(
-    "Who accused which member of having failed, on what grounds, and what came of it, as this agent heard it. Not in Consul.",
+    "Show the failure reports that this agent has received: who suspected which member, why, and with what outcome. Not in Consul.",
   ),
   filter: textFlag("Only members that match, for example 'Tags.role == \"consul\"'.", "expression"),
   format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "A table, or JSON as in the HTTP API." },
-  node: textFlag("Of -evidence: about one member only.", "name"),
+  node: textFlag("With -evidence: show only the reports about this member.", "name"),
   segment: {
     kind: "string",
     initial: "_all",
@@ -32,7 +32,7 @@ const flags = {
     placeholder: "regexp",
     help: "Only members whose status matches: alive, leaving, left or failed.",
   },
-  wan: switchFlag("The pool of servers of all datacenters, asked of a server."),
+  wan: switchFlag("List the WAN pool, which contains the servers of all datacenters. Servers only."),
   ...clientFlags,
   ...partitionFlags,
 } as const;
@@ -41,9 +41,9 @@ export const command = defineCommand({
   usage: "consul members [options]",
   description: `
 Lists the members of the cluster the agent belongs to, with their gossip address and status. "failed" means that a member
-stopped answering, "left" that it said goodbye; both stay listed for 72 hours.
+stopped responding, and "left" that it left gracefully. Both stay listed for 72 hours.
 
-Exits with 2 when no member matches, so that scripts can ask whether one is there.`,
+Exits with 2 when no member matches, so that scripts can test for a member.`,
   examples: [
     { purpose: "List the members", line: "consul members" },
     { purpose: "Find out whether any failed", line: "consul members -status=failed" },

@@ -48,15 +48,15 @@ import { fileArgument, ownerOnlyMode, readSnapshotFile, saveVerifiedSnapshot, wa
 const check = defineCommand({
   usage: "consul migrate check [options]",
   description: `
-Reads a running cluster of Consul 1.8 to 1.21, and reports what will move to Proconsul, what will not, and what depends on Envoy.
-It fetches a snapshot, and tries the restore in its own memory. It writes no file, and changes nothing in the cluster.
+Inspects a running cluster of Consul 1.8 to 1.21, and reports what can be migrated to Proconsul, what cannot, and what depends
+on Envoy. It fetches a snapshot and tests the restore in memory. It writes no files, and changes nothing in the cluster.
 
-It also estimates the memory and the disk space that each server needs. It assumes that the servers have as much memory as this
-command, unless CONSUL_MEMORY_MIB names their limit.
+It also estimates the memory and the disk space that each server needs. It assumes that the servers have as much memory as
+this command, unless you set CONSUL_MEMORY_MIB to their limit.
 
-For a primary datacenter, it also names what the secondary ones would lose. With ACLs it needs a token with acl:write, agent:read
-and node:read. Exits with 0 if everything moves, with 2 if something does not or was not checked, and with 1 if the cluster
-cannot be read.`,
+For a primary datacenter, it also lists what the secondary datacenters would lose. With ACLs it needs a token with acl:write,
+agent:read and node:read. Exits with 0 if everything can be migrated, with 2 if something cannot or was not checked, and with
+1 if the cluster cannot be read.`,
   examples: [{ purpose: "Check a cluster", line: "consul migrate check -http-addr=10.0.0.1:8500" }],
   flags: clientAndServerFlags,
   async run(call) {
@@ -88,13 +88,14 @@ cannot be read.`,
 const save = defineCommand({
   usage: "consul migrate save [options] FILE",
   description: `
-Saves the last state of a cluster of Consul or Proconsul, for "consul migrate in" or "consul migrate back". Run it at the leader
-while the cluster works. It saves a snapshot on trial, and then asks you to stop all other servers. When the leader has lost its
-majority, it saves the final snapshot.
+Saves the final state of a Consul or Proconsul cluster, for "consul migrate in" or "consul migrate back". Run it against the
+leader while the cluster is still running. It saves a trial snapshot, and then asks you to stop all other servers. When the
+leader has lost its majority, it saves the final snapshot.
 
-That snapshot notes the last write that was acknowledged. Without the note, the writes that were still under way look like
-acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs a token with acl:write and agent:read.`,
-  examples: [{ purpose: "Begin a move", line: "consul migrate save -http-addr=10.0.0.1:8500 moving.snap" }],
+The final snapshot records the last acknowledged write. Without this record, writes that were still in flight look like
+acknowledged writes, and "migrate in" and "migrate back" reject the snapshot. With ACLs it needs a token with acl:write and
+agent:read.`,
+  examples: [{ purpose: "Start a migration", line: "consul migrate save -http-addr=10.0.0.1:8500 moving.snap" }],
   flags: clientFlags,
   async run(call) {
     const { context } = call;
@@ -127,28 +128,33 @@ acknowledged ones, and the two commands refuse the snapshot. With ACLs it needs 
 
 const moveFlags = {
   ...configurationFlags,
-  "dry-run": switchFlag("Make all checks and list the steps, but change nothing."),
+  "dry-run": switchFlag("Run all checks and list the steps, but change nothing."),
   force: switchFlag(
-    "Go on although a check fails, for example because the snapshot is older than this server's log. The cluster then begins without the later writes.",
+    "Continue even if a check fails, for example because the snapshot is older than this server's log. The cluster then starts without the later writes.",
   ),
 };
-const moveRules = `Run it on every server with the same file, as the user of the agent, before you start any of them. It deletes nothing, and
-can be repeated after an interruption. A server that was down can follow later. With the server's configuration it also checks
-the settings; with only -data-dir it says which checks it has not made. "consul migrate undo" gives up the move.`;
+const moveRules = `Run the command on every server with the same file, as the agent's user, before you start any server. It
+deletes nothing, and you can run it again after an interruption. A server that was down can be migrated later. Given the
+server's configuration, it also checks the settings. Given only -data-dir, it lists the checks that it skipped. Use "consul
+migrate undo" to roll back.`;
 
 const moveIn = defineCommand({
   usage: "consul migrate in -config-dir=DIR [options] FILE",
   description: `
-Prepares the data directory of a stopped server of Consul, so that Proconsul starts on it with the state of the snapshot in FILE.
-It checks that Proconsul can restore the snapshot, that its data fits into the memory and on the disk, and that Consul's log has
-no later write. Then it renames the folder raft to raft.consul, and puts a new one in its place. The agent needs no further flag.
+Prepares the data directory of a stopped Consul server, so that Proconsul starts on it with the state of the snapshot in FILE.
+It checks that Proconsul can restore the snapshot, that its data fits into the memory and on the disk, and that Consul's log
+has no later write. Then it renames the raft directory to raft.consul, and puts a new one in its place. The agent needs no
+further flag.
 
 ${moveRules}`,
   examples: [
     { purpose: "Check a server", line: "consul migrate in -dry-run -config-dir=/etc/consul.d moving.snap" },
     { purpose: "Prepare it", line: "consul migrate in -config-dir=/etc/consul.d moving.snap" },
   ],
-  flags: { ...moveFlags, partial: switchFlag("Leave behind what Proconsul does not keep, instead of refusing the snapshot.") },
+  flags: {
+    ...moveFlags,
+    partial: switchFlag("Skip the data that Proconsul does not support, instead of rejecting the snapshot."),
+  },
   async run(call) {
     const { context, flags } = call;
     const { host, crypto, compression } = context;
@@ -192,11 +198,12 @@ ${moveRules}`,
 const back = defineCommand({
   usage: "consul migrate back -config-dir=DIR [options] FILE",
   description: `
-Prepares the data directory of a stopped server of Proconsul, so that Consul starts on it with the state of the snapshot in FILE.
-It checks that Proconsul's log has no later write. Then it renames the folder raft to raft.proconsul, and puts a new one in its
-place. Unlike "consul snapshot restore", this leaves no moment in which Consul answers from an empty catalog.
+Prepares the data directory of a stopped Proconsul server, so that Consul starts on it with the state of the snapshot in FILE.
+It checks that Proconsul's log has no later write. Then it renames the raft directory to raft.proconsul, and puts a new one in
+its place. Unlike "consul snapshot restore", this ensures that Consul never serves an empty catalog.
 
-Start one server of Consul first, and the others when it has rejoined the client agents. Otherwise these may lose their sessions.
+Start one Consul server first, and start the others after it has rejoined the client agents. Otherwise the client agents may
+lose their sessions.
 
 ${moveRules}`,
   examples: [{ purpose: "Go back to Consul", line: "consul migrate back -config-dir=/etc/consul.d back.snap" }],
@@ -225,12 +232,12 @@ ${moveRules}`,
 const undo = defineCommand({
   usage: "consul migrate undo -config-dir=DIR [options]",
   description: `
-Gives up the last "consul migrate in" or "consul migrate back" of a stopped server, also an interrupted one, and puts the earlier
-log back in place. It refuses if the new log has a write of a user. It deletes nothing, and can be repeated.
+Rolls back the last "consul migrate in" or "consul migrate back" on a stopped server, even if it was interrupted, and restores
+the previous Raft log. The command fails if the new log contains a user's write. It deletes nothing, and is safe to run again.
 
-Stop all servers, and run it with -dry-run on each before you change any: a server that lags behind does not know all writes.`,
-  examples: [{ purpose: "Give up a move", line: "consul migrate undo -config-dir=/etc/consul.d" }],
-  flags: { ...moveFlags, force: switchFlag("Go on although a check fails. The writes since the move are then lost.") },
+Stop all servers, and run it with -dry-run on each before you change any: a server that lags behind may not have all writes.`,
+  examples: [{ purpose: "Roll back a migration", line: "consul migrate undo -config-dir=/etc/consul.d" }],
+  flags: { ...moveFlags, force: switchFlag("Continue even if a check fails. All writes since the migration are then lost.") },
   async run(call) {
     const { context, flags } = call;
     refuseArguments(call.args);

@@ -9,7 +9,7 @@ import { switchFlag } from "../flags.ts";
 
 export const command = defineCommand({
   usage: "consul monitor [options]",
-  description: "Prints what the agent logs, from now on, until interrupted or until the agent ends.",
+  description: "Streams new lines of the agent's log until you interrupt the command or the agent exits.",
   examples: [{ purpose: "See what an agent does in detail", line: "consul monitor -log-level=debug" }],
   flags: {
     "log-json": switchFlag("Print each line as a JSON object."),

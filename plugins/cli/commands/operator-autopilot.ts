@@ -16,7 +16,8 @@ const autopilotPath = "/v1/operator/autopilot/configuration";
 const getConfig = defineCommand({
   usage: "consul operator autopilot get-config [options]",
   description: `
-Shows by what the leader judges the health of servers, when a new one gets its vote, and whether it takes dead ones out.`,
+Shows the autopilot settings: when a server counts as healthy, when a new server becomes a voter, and whether dead servers are
+removed.`,
   examples: [{ purpose: "See the settings", line: "consul operator autopilot get-config" }],
   flags: clientAndServerFlags,
   async run(call) {
@@ -28,8 +29,8 @@ Shows by what the leader judges the health of servers, when a new one gets its v
 const setConfig = defineCommand({
   usage: "consul operator autopilot set-config [options]",
   description: `
-Changes how the leader looks after the servers. Settings that no option names stay as they are. Nothing is changed when
-someone else changes them at the same time.`,
+Changes the autopilot settings. Settings that you do not specify keep their values. If another client changes the settings at
+the same time, the update is not applied.`,
   examples: [
     {
       purpose: "Give new servers a vote after a minute",
@@ -51,34 +52,34 @@ someone else changes them at the same time.`,
       kind: "bool",
       initial: false,
       errorStyle: "strconv",
-      help: "Consul Enterprise only: kept, without effect.",
+      help: "Consul Enterprise only. The value is stored, but has no effect.",
     },
     "last-contact-threshold": {
       kind: "duration",
       initial: 0,
       errorStyle: "strconv",
-      help: "How long a server may not have heard of the leader and still be healthy.",
+      help: "How long a server can go without contact with the leader before it is unhealthy.",
     },
     "max-trailing-logs": {
       kind: "uint",
       initial: 0n,
       errorStyle: "strconv",
-      help: "How many entries of the log a server may lack and still be healthy.",
+      help: "How many log entries a server can lag behind before it is unhealthy.",
     },
     "min-quorum": {
       kind: "uint",
       initial: 0n,
       errorStyle: "strconv",
-      help: "Dead servers are only taken out while so many servers are left.",
+      help: "Remove dead servers only while at least this many servers remain.",
     },
-    "redundancy-zone-tag": textFlag("Consul Enterprise only: kept, without effect."),
+    "redundancy-zone-tag": textFlag("Consul Enterprise only. The value is stored, but has no effect."),
     "server-stabilization-time": {
       kind: "duration",
       initial: 0,
       errorStyle: "strconv",
       help: "How long a new server must be healthy before it gets a vote.",
     },
-    "upgrade-version-tag": textFlag("Consul Enterprise only: kept, without effect."),
+    "upgrade-version-tag": textFlag("Consul Enterprise only. The value is stored, but has no effect."),
     ...clientAndServerFlags,
   },
   async run(call) {
@@ -113,9 +114,9 @@ const state = defineCommand({
   description: `
 Shows whether the servers are healthy, how many of them may fail before the others lose their majority, and what the leader
 knows of each.`,
-  examples: [{ purpose: "See how the servers are", line: "consul operator autopilot state" }],
+  examples: [{ purpose: "Check the health of the servers", line: "consul operator autopilot state" }],
   flags: {
-    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "How to print it." },
+    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The output format." },
     ...clientAndServerFlags,
   },
   async run(call) {

@@ -9,11 +9,11 @@ import { formatTable } from "../table.ts";
 const listPeers = defineCommand({
   usage: "consul operator raft list-peers [options]",
   description: `
-Lists the servers in the Raft configuration, which is what decides about a quorum. With -stale any server answers, so that
-it works without a leader.`,
+Lists the servers in the Raft configuration, which determines the quorum. With -stale, any server can respond, so the command
+works without a leader.`,
   examples: [
-    { purpose: "See who leads", line: "consul operator raft list-peers" },
-    { purpose: "Ask while there is no leader", line: "consul operator raft list-peers -stale" },
+    { purpose: "Find the leader", line: "consul operator raft list-peers" },
+    { purpose: "List the peers while there is no leader", line: "consul operator raft list-peers -stale" },
   ],
   flags: clientAndServerFlags,
   async run(call) {
@@ -58,8 +58,8 @@ function row(server: Fields): string[] {
 const removePeer = defineCommand({
   usage: "consul operator raft remove-peer [options]",
   description: `
-Removes a server from the Raft configuration. A server that fails is removed by itself, and one that leaves takes itself
-out; this is for what went wrong with both. Exactly one of -id and -address is needed.`,
+Removes a server from the Raft configuration. Servers that fail or leave are normally removed automatically, so use this
+command only if that did not happen. Specify exactly one of -id and -address.`,
   examples: [{ purpose: "Remove a server that is gone", line: "consul operator raft remove-peer -address=10.0.0.7:8300" }],
   flags: {
     address: textFlag("The server's RPC address.", "ip:port"),
@@ -81,11 +81,11 @@ out; this is for what went wrong with both. Exactly one of -id and -address is n
 const transferLeader = defineCommand({
   usage: "consul operator raft transfer-leader [options]",
   description: `
-Lets another server lead. Nobody has to wait for an election, so this is the gentle way to take the leader's machine out of
-service. \`consul operator raft list-peers\` shows the IDs.`,
-  examples: [{ purpose: "Let any other server lead", line: "consul operator raft transfer-leader" }],
+Transfers leadership to another server. This avoids waiting for an election timeout, so use it before you take the leader's
+machine out of service. \`consul operator raft list-peers\` shows the IDs.`,
+  examples: [{ purpose: "Transfer leadership to any other server", line: "consul operator raft transfer-leader" }],
   flags: {
-    id: textFlag("The ID of the server that is to lead. Without it, the leader chooses one."),
+    id: textFlag("The ID of the new leader. Without it, the leader chooses one."),
     ...clientAndServerFlags,
   },
   async run(call) {

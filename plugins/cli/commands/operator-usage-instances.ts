@@ -10,7 +10,7 @@ import { formatRecord } from "../table.ts";
 export const command = defineCommand({
   usage: "consul operator usage instances [options]",
   description: "Counts the nodes and services of a datacenter, and their instances.",
-  examples: [{ purpose: "Count everywhere", line: "consul operator usage instances -all-datacenters" }],
+  examples: [{ purpose: "Count in all datacenters", line: "consul operator usage instances -all-datacenters" }],
   flags: {
     "all-datacenters": switchFlag("Count in all known datacenters."),
     billable: switchFlag("Only count instances outside the mesh, without Consul's own."),

@@ -21,12 +21,12 @@ Exits with 0 if the agent is ready: it is in contact with a leader and has caugh
 replica. Otherwise it prints the reason and exits with 1. It needs no token.`,
   examples: [
     { purpose: "Wait for a restarted server before you stop the next one", line: "consul probe -wait=5m" },
-    { purpose: "Check that the process responds, whatever the other agents do", line: "consul probe -live" },
+    { purpose: "Check only that the process responds", line: "consul probe -live" },
   ],
   flags: {
     ...clientFlags,
     live: { kind: "bool", initial: false, help: "Check only that the agent responds." },
-    wait: { kind: "duration", initial: 0, help: "Try again for so long, also if the agent does not listen yet." },
+    wait: { kind: "duration", initial: 0, help: "Keep retrying for this long, even if the agent is not listening yet." },
   },
   async run(call) {
     const { context, flags } = call;

@@ -6,9 +6,9 @@ import { defineCommand, orFail, printError, printLine } from "../command.ts";
 export const command = defineCommand({
   usage: "consul reload [options]",
   description: `
-Makes the agent read its configuration files again, as the signal SIGHUP does: services, checks, log level and everything
-else that may change while it runs. It names the changed settings that need a restart, and still exits with 0. Errors
-are in the agent's log.`,
+Reloads the agent's configuration files, as SIGHUP does. This updates services, checks, the log level and all other reloadable
+settings. If changed settings require a restart, the command lists them and still exits with 0. See the agent's log for
+errors.`,
   examples: [{ purpose: "Apply a changed service definition", line: "consul reload" }],
   flags: clientFlags,
   async run(call) {

@@ -15,7 +15,10 @@ import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
 const flags = {
   datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },
   encrypt: textFlag("The cluster's gossip key. The rendezvous server cannot read it.", "key"),
-  url: textFlag("The rendezvous server as the agents reach it. Default: -endpoint, or the address of the running host.", "url"),
+  url: textFlag(
+    "The URL at which the agents reach the rendezvous server. Default: -endpoint, or the address of the running host.",
+    "url",
+  ),
   ...inviteFlags,
   ...adminFlags,
 } as const;
@@ -25,8 +28,8 @@ const path = "/v1/admin/invites";
 export const command = defineCommand({
   usage: "consul rendezvous invite [options] INFRASTRUCTURE",
   description: `
-Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` trades the code for the datacenter, the
-gossip key and a token of its own, and finds the others at the rendezvous server. A code is shown only once.`,
+Prints a join code. A new machine needs nothing else: \`consul agent -join-code=CODE\` exchanges the code for the datacenter,
+the gossip key and a token of its own, and finds the others at the rendezvous server. A code is shown only once.`,
   examples: [
     { purpose: "Admit three agents within an hour", line: "consul rendezvous invite -uses=3 -encrypt=$KEY me/infrastructure" },
     { purpose: "See who has used the codes", line: "consul rendezvous invite -list" },

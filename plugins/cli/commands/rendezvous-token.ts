@@ -9,9 +9,9 @@ import { formatTable } from "../table.ts";
 const create = defineCommand({
   usage: "consul rendezvous token create [options] INFRASTRUCTURE",
   description: `
-Prints a new token for -atlas-token. It opens only this infrastructure. The rendezvous server keeps only its hash, so it cannot be
-shown again. The rendezvous server need not be running.`,
-  examples: [{ purpose: "Make a token", line: "consul rendezvous token create me/infrastructure" }],
+Prints a new token for -atlas-token. The token is valid only for this infrastructure. The rendezvous server keeps only its
+hash, so it cannot be shown again. The rendezvous server need not be running.`,
+  examples: [{ purpose: "Create a token", line: "consul rendezvous token create me/infrastructure" }],
   flags: { description: textFlag("A note for the list of tokens."), ...adminFlags },
   flagsAnywhere: true,
   async run(call) {
@@ -49,8 +49,8 @@ function rowOf({ id, infrastructure, createdAt, description }: TokenInfo): reado
 const revoke = defineCommand({
   usage: "consul rendezvous token revoke [options] ID",
   description: `
-Revokes the token with this ID; the whole token will do, too. The rendezvous server stops naming the agents that have registered
-with it. They stay members of their cluster.`,
+Revokes the token with this ID; you can also pass the whole token. The rendezvous server stops listing the agents that
+registered with this token, but they remain members of their cluster.`,
   examples: [{ purpose: "Revoke a token", line: "consul rendezvous token revoke 3fa94c1e07b2d865" }],
   flags: adminFlags,
   flagsAnywhere: true,

@@ -23,17 +23,21 @@ const flags = {
   "cert-file": textFlag("Certificate chain in PEM, to serve HTTPS.", "path"),
   "key-file": textFlag("The certificate's private key in PEM.", "path"),
   "trusted-proxy": listFlag("Network of a proxy whose X-Forwarded-For names the client.", "cidr"),
-  lease: { kind: "duration", initial: 90_000, help: "How long an agent stays listed after its last sign of life." },
+  lease: {
+    kind: "duration",
+    initial: 90_000,
+    help: "How long an agent stays listed after its last contact with the rendezvous server.",
+  },
 } as const;
 
 export const command = defineCommand({
   usage: "consul rendezvous [options]",
   description: `
-Hosts the rendezvous server at which agents with -atlas-join find each other, until interrupted. It is no member of any cluster,
-and clusters go on without it. Each join is one line of its output.
+Hosts the rendezvous server at which agents with -atlas-join find each other, until interrupted. The server is not a member of
+any cluster, and clusters keep running without it. It prints one line for each join.
 
 "consul rendezvous token" creates, lists and revokes the agents' tokens on this machine. To do that from elsewhere, start the
-host with a secret in ${adminTokenVariable}. "consul rendezvous invite" makes join codes.`,
+host with a secret in ${adminTokenVariable}. "consul rendezvous invite" creates join codes.`,
   examples: [
     { purpose: "Serve agents that have -atlas-endpoint=http://THIS-MACHINE:7223", line: "consul rendezvous" },
     { purpose: "Serve HTTPS", line: "consul rendezvous -cert-file=cert.pem -key-file=key.pem" },

@@ -13,8 +13,8 @@ import { switchFlag } from "../flags.ts";
 export const command = defineCommand({
   usage: "consul rtt [options] node1 [node2]",
   description: `
-Estimates how long a packet takes from node1 to node2 and back, without sending any: agents learn their network coordinates
-from the gossip they exchange anyway. Without node2, the node of the agent that is asked.`,
+Estimates the round-trip time between node1 and node2. It sends no packets between them, but uses the network coordinates that
+agents compute from gossip. node2 defaults to the node of the agent that receives the request.`,
   examples: [
     { purpose: "Between two machines", line: "consul rtt web-1 db-1" },
     { purpose: "Between servers of two datacenters", line: "consul rtt -wan server-1.dc1 server-1.dc2" },

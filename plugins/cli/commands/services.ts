@@ -18,12 +18,12 @@ import { listFlag, textFlag } from "../flags.ts";
 import { registrationBody } from "../service-registration.ts";
 
 const flags = {
-  address: textFlag("Where the service is reached. Default: the agent's address."),
-  id: textFlag("Unique on the agent. Default: the name."),
+  address: textFlag("The service's address. Default: the agent's address."),
+  id: textFlag("The service's ID, which must be unique on the agent. Default: the name."),
   kind: textFlag("Set for proxies and gateways: connect-proxy, mesh-gateway, terminating-gateway, ingress-gateway."),
   meta: { kind: "map", placeholder: "key=value", help: "Metadata. May be given several times." },
   name: textFlag("The service's name. Needed unless files are given."),
-  port: { kind: "int", initial: 0, help: "Where the service listens." },
+  port: { kind: "int", initial: 0, help: "The service's port." },
   socket: textFlag("The Unix socket at which the service listens, instead of -address and -port.", "path"),
   tag: listFlag("A tag. May be given several times.", "text"),
   "tagged-address": {
@@ -37,10 +37,11 @@ const flags = {
 const register = defineCommand({
   usage: "consul services register [options] [FILE...]",
   description: `
-Registers services with the agent, which keeps them until they are deregistered. Either -name and other options describe
-one, or each FILE holds a \`service\` or \`services\` in the format of the agent's configuration, HCL or JSON.
+Registers services with the agent, which keeps them until they are deregistered. Either describe one service with -name and
+other options, or pass files that each contain a \`service\` or \`services\` in the format of the agent's configuration, HCL
+or JSON.
 
-A service that should survive the agent's data directory belongs in the agent's configuration instead.`,
+A service that should survive the loss of the agent's data directory belongs in the agent's configuration instead.`,
   examples: [
     { purpose: "Register a service by options", line: "consul services register -name=web -port=8080 -tag=v1" },
     { purpose: "Register what a file describes", line: "consul services register web.hcl" },
@@ -121,9 +122,9 @@ function serviceAddress(text: string): ExactJson {
 const deregister = defineCommand({
   usage: "consul services deregister [options] [FILE...]",
   description: `
-Removes services from the agent, and so from the catalog. Either -id names one, or each FILE is one that \`consul services
-register\` was given. A service that is not there is no error. One that the agent's configuration defines comes back with
-the next reload.`,
+Removes services from the agent, and so from the catalog. Specify a service with -id, or pass the files that you gave to
+\`consul services register\`. It is not an error if the service does not exist. A service that is defined in the agent's
+configuration is registered again at the next reload.`,
   examples: [
     { purpose: "Remove a service", line: "consul services deregister -id=web" },
     { purpose: "Remove what a file describes", line: "consul services deregister web.hcl" },
@@ -160,8 +161,8 @@ the next reload.`,
 const dismiss = defineCommand({
   usage: "consul services dismiss [options] NAME",
   description: `
-A service whose instances failed and were then removed counts as down until it returns. This command ends that for a service
-that is gone for good. It needs service:write. A service without such an outage is no error.`,
+A service whose instances failed and were then removed counts as down until it returns. Use this command to clear that status
+for a service that was removed permanently. It needs service:write. It is not an error if the service has no such outage.`,
   examples: [{ purpose: "Stop reporting payments as down", line: "consul services dismiss payments" }],
   flags: allSharedFlags,
   async run(call) {

@@ -17,10 +17,10 @@ Verifies a snapshot file, and shows its index, its term, and the number and size
 Snapshots of the original Consul can be inspected as well.`,
   examples: [
     { purpose: "Look at a backup", line: "consul snapshot inspect backup.snap" },
-    { purpose: "Find the largest folders of keys", line: "consul snapshot inspect -kvdetails -kvdepth=1 backup.snap" },
+    { purpose: "Find the largest key prefixes", line: "consul snapshot inspect -kvdetails -kvdepth=1 backup.snap" },
   ],
   flags: {
-    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The form of the output." },
+    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The output format." },
     kvdetails: switchFlag("Also show the number and size of keys by prefix."),
     kvdepth: { kind: "int", initial: 2, help: "With -kvdetails: how many segments of a key form its prefix." },
     kvfilter: textFlag("With -kvdetails: count only the keys that begin with this.", "prefix"),

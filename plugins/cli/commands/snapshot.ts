@@ -17,18 +17,21 @@ export const ownerOnlyMode = 0o600;
 const save = defineCommand({
   usage: "consul snapshot save [options] FILE",
   description: `
-Writes everything the servers hold at one moment to FILE: keys, nodes, services, checks, sessions. The file is written beside
-it first, read back and verified, and only then takes the name: FILE is never half a snapshot. A symbolic link is replaced, not
-followed. A pipe or a device gets the snapshot while it arrives, and its end only if it was verified: check the exit status.
+Saves a point-in-time snapshot of the servers' state to FILE, including keys, nodes, services, checks and sessions. The
+snapshot is written to a temporary file, verified and then renamed, so FILE never contains a partial snapshot. A symbolic link
+is replaced, not followed. If FILE is a pipe or a device, the snapshot is streamed to it, and the last part is written only
+after verification, so check the exit status.
 
-There is one format, Consul's. Consul restores the file, and ignores what only Proconsul keeps in it: the history of keys, and
-who wrote them when. Consul 1.8 must not be given config entries of later versions; the command says so if a file has any.
+The file is in Consul's format. Consul can restore it, and ignores the data that is specific to Proconsul: the history of
+keys, and who wrote them and when. Do not restore a snapshot with config entries of later versions into Consul 1.8. The
+command warns if the file contains any.
 
-The leader answers, so that nothing acknowledged is missing; with -stale any server does, even without a leader.`,
+By default the leader takes the snapshot, so it includes every acknowledged write. With -stale, any server can take it, even
+if there is no leader.`,
   examples: [
-    { purpose: "Make a backup", line: "consul snapshot save backup.snap" },
-    { purpose: "Encrypt it on its way", line: "consul snapshot save /dev/stdout | gpg -c > backup.snap.gpg" },
-    { purpose: "Save what can be saved when there is no leader", line: "consul snapshot save -stale backup.snap" },
+    { purpose: "Create a backup", line: "consul snapshot save backup.snap" },
+    { purpose: "Create an encrypted backup", line: "consul snapshot save /dev/stdout | gpg -c > backup.snap.gpg" },
+    { purpose: "Create a backup while there is no leader", line: "consul snapshot save -stale backup.snap" },
   ],
   flags: {
     "append-filename": textFlag(
@@ -126,17 +129,18 @@ export async function saveVerifiedSnapshot(context: CliContext, file: string, co
 const restore = defineCommand({
   usage: "consul snapshot restore [options] FILE",
   description: `
-Replaces all keys, nodes, services, checks and sessions of the servers by those in FILE, on every server and for good. The
-current state is lost: save it first. The file is verified as a whole before anything is changed.
+Replaces all keys, nodes, services, checks and sessions with those in FILE, permanently and on every server. The current state
+is lost: save it first. The file is verified as a whole before anything is changed.
 
-Agents bring what they registered back by themselves. Blocking queries return, and what is written from then on gets indexes
-above all in the snapshot.
+Agents register their services and checks again automatically. Blocking queries return, and later writes get higher indexes
+than any in the snapshot.
 
-FILE may come from Consul 1.8 to 1.21. If it holds something that Proconsul does not keep, it is refused, and the error names that.`,
+FILE may come from Consul 1.8 to 1.21. If it contains data that Proconsul does not support, it is rejected with an error that
+lists the data.`,
   examples: [{ purpose: "Go back to a backup", line: "consul snapshot restore backup.snap" }],
   flags: {
     partial: switchFlag(
-      "Of a snapshot of the original Consul, restore what is kept here and leave the rest behind: peerings, API gateways, virtual IPs, a CA in Vault or AWS. Without it such a snapshot is refused. For a server of the datacenter itself.",
+      "Skip the data in a Consul snapshot that Proconsul does not support: peerings, API gateways, virtual IPs, and a CA in Vault or AWS. Without this flag, such a snapshot is rejected. Send the request to a server of the target datacenter.",
     ),
     ...clientAndServerFlags,
   },

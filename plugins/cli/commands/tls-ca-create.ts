@@ -17,13 +17,15 @@ export const command = defineCommand({
   description: `
 Writes DOMAIN-agent-ca.pem and DOMAIN-agent-ca-key.pem into the working directory. Every agent needs the first file. No agent
 needs the key: keep it in a safe place. Existing files are never replaced.`,
-  examples: [{ purpose: "Make a CA", line: "consul tls ca create" }],
+  examples: [{ purpose: "Create a CA", line: "consul tls ca create" }],
   flags: {
-    "cluster-id": textFlag("Add the URI spiffe://ID.DOMAIN, as a root of the mesh has it.", "id"),
+    "cluster-id": textFlag("Add the URI spiffe://ID.DOMAIN, as in a root certificate of the service mesh.", "id"),
     "common-name": textFlag('The name of the CA. Default: "Consul Agent CA" and its serial number.', "name"),
     days: { kind: "int", initial: authorityDays, help: "Number of days that the CA is valid." },
     domain: certificateFlags.domain,
-    "name-constraint": switchFlag("Let the CA vouch only for names in -domain, and for localhost. Names cannot be added later."),
+    "name-constraint": switchFlag(
+      "Restrict the CA to signing certificates for names in -domain, and for localhost. Names cannot be added later.",
+    ),
     "additional-name-constraint": listFlag("One more domain for -name-constraint.", "name"),
   },
   async run(call) {

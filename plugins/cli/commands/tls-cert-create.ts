@@ -23,22 +23,22 @@ const serverWarning = `==> WARNING: Server Certificates grants authority to beco
 export const command = defineCommand({
   usage: "consul tls cert create [options]",
   description: `
-Writes DC-ROLE-DOMAIN-N.pem and its key into the working directory. N is the first number that is free. The CA may be your
-own, with an ECDSA or RSA key.`,
+Writes DC-ROLE-DOMAIN-N.pem and its key into the working directory. N is the first unused number. The CA may be your own, with
+an ECDSA or RSA key.`,
   examples: [
-    { purpose: "Make a certificate for a server", line: "consul tls cert create -server -additional-ipaddress 10.0.0.1" },
-    { purpose: "Make one for a client in another datacenter", line: "consul tls cert create -client -dc dc2" },
+    { purpose: "Create a certificate for a server", line: "consul tls cert create -server -additional-ipaddress 10.0.0.1" },
+    { purpose: "Create a certificate for a client in another datacenter", line: "consul tls cert create -client -dc dc2" },
   ],
   flags: {
     ...certificateFlags,
-    server: switchFlag("Make a certificate for a server."),
-    client: switchFlag("Make a certificate for a client agent."),
-    cli: switchFlag("Make a certificate for the command line."),
+    server: switchFlag("Create a certificate for a server."),
+    client: switchFlag("Create a certificate for a client agent."),
+    cli: switchFlag("Create a certificate for the command line."),
     node: textFlag("With -server: add the name NODE.server.DC.DOMAIN.", "name"),
     ca: { kind: "string", initial: "#DOMAIN#-agent-ca.pem", placeholder: "path", help: "Certificate of the CA." },
     key: { kind: "string", initial: "#DOMAIN#-agent-ca-key.pem", placeholder: "path", help: "Private key of the CA." },
-    "additional-dnsname": listFlag("One more DNS name, beside localhost.", "name"),
-    "additional-ipaddress": listFlag("One more IP address, beside 127.0.0.1.", "address"),
+    "additional-dnsname": listFlag("A DNS name to include in addition to localhost.", "name"),
+    "additional-ipaddress": listFlag("An IP address to include in addition to 127.0.0.1.", "address"),
   },
   async run(call) {
     const { context, flags } = call;

@@ -22,14 +22,14 @@ import { newGossipKey } from "./keygen.ts";
 
 const flags = {
   ...certificateFlags,
-  out: { kind: "string", initial: "consul-tls", placeholder: "path", help: "Folder to make. It must not exist yet." },
+  out: { kind: "string", initial: "consul-tls", placeholder: "path", help: "Directory to create. It must not exist yet." },
   "config-dir": {
     kind: "string",
     initial: "/etc/consul.d",
     placeholder: "path",
-    help: "Folder that will hold the files on each machine.",
+    help: "Directory that will hold the files on each machine.",
   },
-  "no-acl": switchFlag("Leave ACLs off. Every account on every machine may then do everything."),
+  "no-acl": switchFlag("Leave ACLs off. Every account on every machine then has unrestricted access."),
 } as const;
 const tokenFile = "management.token";
 const recoveryTokenFile = "recovery.token";
@@ -38,12 +38,12 @@ const usage = "consul tls init [options] [NAME=]ADDRESS...";
 export const command = defineCommand({
   usage,
   description: `
-Makes a CA, a gossip key, and a folder for each server with its certificate and its configuration. Two more folders serve
-client agents and the command line.
+Creates a CA, a gossip key, and a directory for each server with its certificate and configuration. Two more directories
+contain the files for client agents and for the command line.
 
-ACLs deny all that no token allows. The file management.token gets the first token. The servers make their own agent tokens,
-and those of clients that start with a join code. The file recovery.token gets a token that controls the agent of each
-server, also while the cluster has no leader.
+ACLs are enabled and deny by default. The initial management token is written to management.token. The servers create their
+own agent tokens, and those of clients that start with a join code. The file recovery.token contains a token that controls the
+agent on each server, even while the cluster has no leader.
 
 ADDRESS is the IP address or host name at which the other agents reach a server. NAME becomes its node name.`,
   examples: [{ purpose: "Prepare a cluster of three", line: "consul tls init s1=10.0.0.1 s2=10.0.0.2 s3=10.0.0.3" }],

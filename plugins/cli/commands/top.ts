@@ -11,9 +11,10 @@ import { formatTable } from "../table.ts";
 export const command = defineCommand({
   usage: "consul top [options]",
   description: `
-Shows the busiest callers of one agent in the last one to two minutes, by node, by token and by operation. A client agent counts
-its HTTP requests. A server also counts the RPCs of other agents, so ask the servers to find the node that overloads them, and
-then that node's agent. With ACLs, the token needs agent:read. Node names need node:read, and token descriptions acl:read.`,
+Shows the busiest callers of one agent in the last one to two minutes, by node, by token and by operation. A client agent
+counts its HTTP requests. A server also counts the RPCs of other agents, so run the command against the servers first to find
+the node that overloads them, and then against that node's agent. With ACLs, the token needs agent:read. Node names need
+node:read, and token descriptions acl:read.`,
   examples: [
     { purpose: "See who calls the local agent", line: "consul top" },
     { purpose: "Find the node that causes the load on a server", line: "consul top -http-addr=10.0.0.1:8500" },

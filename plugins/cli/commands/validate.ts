@@ -13,27 +13,28 @@ const dataDirAdvice = `This command does not see the agent's -data-dir. Add a fi
 export const command = defineCommand({
   usage: "consul validate [options] FILE_OR_DIRECTORY...",
   description: `
-Checks configuration files together, as one agent would read them: their syntax, that every key exists and has a value of
-its type, and that the values fit one another. Faults that show only at the start, such as a port that is taken, are not
-checked. Files that only hold services or checks need the others beside them.
+Validates configuration files together, as one agent would read them. It checks the syntax, the names and types of all keys,
+and that the values are consistent. It cannot detect errors that only occur at startup, such as a port that is in use. Files
+that only define services or checks must be validated together with the rest of the configuration.
 
-It also loads the certificates and keys that the configuration names, looks for the snapshot of restore, and checks that
-the audit log can be written, so run it as the agent's user and in its working directory. On a machine that lacks these files,
-as in CI, add -skip-files. A missing directory for the log, the PID file, a socket or the UI is a warning.
+It also loads the certificates and keys that the configuration names, looks for the snapshot file in the restore setting, and
+checks that the audit log can be written, so run it as the agent's user and in its working directory. On a machine that lacks
+these files, as in CI, add -skip-files. A missing directory for the log, the PID file, a socket or the UI is a warning.
 
-Plugins from files and packages are checked only with -load-plugins, because that runs their code as you. Plugins that are compiled in are always checked. They are set up, but not started.`,
+Plugins from files and packages are checked only with -load-plugins, because that runs their code with your privileges.
+Plugins that are compiled in are always checked. Plugins are set up, but not started.`,
   examples: [
     { purpose: "Check a directory before a reload", line: "consul validate /etc/consul.d" },
     { purpose: "The same in a script", line: "consul validate -quiet /etc/consul.d && consul reload" },
     { purpose: "Check in CI, without the certificates", line: "consul validate -skip-files consul.d" },
   ],
   flags: {
-    "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
+    "config-format": textFlag("Read every file in this format, regardless of its extension.", "hcl|json"),
     "load-plugins": switchFlag(
       "Import the plugins, which runs their code, and validate their blocks and the checks that use them.",
     ),
-    quiet: switchFlag("Say nothing when the configuration is valid."),
-    "skip-files": switchFlag("Do not look at the certificates, keys and other files that the configuration names."),
+    quiet: switchFlag("Print nothing if the configuration is valid."),
+    "skip-files": switchFlag("Do not check the certificates, keys and other files that the configuration names."),
   },
   async run(call) {
     const { context, flags, args } = call;

@@ -10,14 +10,14 @@ import { CommandError, defineCommand, printLine } from "../command.ts";
 export const command = defineCommand({
   usage: "consul version [options]",
   description: `
-Prints the release of Consul this program is compatible with, in the form that scripts expect, and then its own name and
+Prints the Consul version that this program is compatible with, in the form that scripts expect, and then its own name and
 release.`,
   examples: [
-    { purpose: "Ask what this is", line: "consul version" },
-    { purpose: "The same for a program", line: "consul version -format=json" },
+    { purpose: "Show the version", line: "consul version" },
+    { purpose: "Show the version as JSON", line: "consul version -format=json" },
   ],
   flags: {
-    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "How to print it." },
+    format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "The output format." },
   },
   run(call) {
     const { context } = call;

@@ -23,20 +23,22 @@ import { textFlag } from "../flags.ts";
 
 const flags = {
   after: textFlag(
-    'With -type=changes: begin after this ID or index, or "now", or with the "state". Default: with the oldest change.',
+    'With -type=changes: start after this ID or index. "now" skips past changes, and "state" starts with the current state. Default: the oldest change.',
   ),
   filter: textFlag("With -type=services, nodes, service or checks: an expression to filter by."),
   key: textFlag("With -type=key: the key."),
   kind: { kind: "list", help: "With -type=changes: only key, service, check, output, node, member, session or leader." },
   name: textFlag("With -type=event: only events of this name."),
   node: textFlag("With -type=changes: the node."),
-  passingonly: textFlag("With -type=service: true for only instances whose checks all pass. Consul wants the word, too."),
+  passingonly: textFlag(
+    "With -type=service: if true, only instances whose checks all pass. As in Consul, the value is required.",
+  ),
   prefix: textFlag("With -type=keyprefix or changes: the prefix."),
   service: textFlag("With -type=service, checks or changes: the service."),
   shell: {
     kind: "bool",
     initial: true,
-    help: "Run the child by a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
+    help: "Run the child in a shell ($SHELL, /bin/sh or cmd), so that it may be a pipeline.",
   },
   state: textFlag("With -type=checks: only those in this state: passing, warning or critical."),
   tag: { kind: "list", help: "With -type=service: only instances with this tag. May be given several times." },
@@ -47,12 +49,13 @@ const flags = {
 export const command = defineCommand({
   usage: "consul watch [options] [child...]",
   description: `
-Watches a part of the state. Without a child, prints it as JSON and ends. With one, runs the child now and after each
-change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted or until the child fails. The
-child writes to this command's own outputs, and gets its SIGINT and SIGTERM.
+Watches the data that -type selects. Without a child command, it prints the data as JSON and exits. Otherwise it runs the
+child immediately and after each change, with the JSON on its standard input and the index in CONSUL_INDEX, until interrupted
+or until the child fails. The child inherits standard output and standard error, and SIGINT and SIGTERM are forwarded to it.
 
 With -type=changes, the child gets a list of changes, each with the record before and after. No change is left out or
-repeated, however slow the child is. If the servers have forgotten some, the list has a reset and the whole state.`,
+repeated, however slow the child is. If the servers have already discarded some changes, the list contains a reset followed by
+the full state.`,
   examples: [
     { purpose: "Print a key with its indexes", line: "consul watch -type=key -key=redis/config" },
     {

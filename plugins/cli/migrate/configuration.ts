@@ -14,7 +14,7 @@ import type { ConsulOrProconsul } from "./logs.ts";
 export const configurationFlags = {
   "config-dir": listFlag("A directory with the server's configuration. May be given several times.", "path"),
   "config-file": listFlag("A file with the server's configuration. May be given several times.", "path"),
-  "config-format": textFlag("Read every file in this format, whatever its name ends in.", "hcl|json"),
+  "config-format": textFlag("Read every file in this format, regardless of its extension.", "hcl|json"),
   hcl: listFlag("A piece of configuration, for a setting that the agent gets as a flag. May be given several times.", "text"),
   "data-dir": textFlag("The data directory of the stopped server. Default: data_dir of the configuration.", "path"),
 };

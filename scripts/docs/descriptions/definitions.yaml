@@ -7,14 +7,14 @@ Service definitions:
   service.port: The port of the instance.
   service.ports[].name: The name of one of several ports, which a service has instead of `service.port`.
     DNS answers for `SERVICE.service.NAME.port.consul`.
-  service.ports[].port: The number of that port.
+  service.ports[].port: The port number.
   service.ports[].default: Marks the port that is shown to clients that know only one.
   service.socket_path: The Unix socket of the instance, instead of an address and a port.
   service.locality.region: The region of the instance. Only Envoy routes by it.
   service.locality.zone: The zone of the instance within its region.
   service.tags: Labels by which DNS and HTTP can select instances, as in `TAG.NAME.service.consul`.
-  service.meta: Pairs of metadata that the catalog stores with the instance.
-  service.tagged_addresses.*.address: A further address of the instance, under a tag such as `wan`.
+  service.meta: Key-value metadata that the catalog stores with the instance.
+  service.tagged_addresses.*.address: An additional address of the instance, under a tag such as `wan`.
   service.tagged_addresses.*.port: The port that belongs to that address.
   service.check: One health check of the instance, with [the keys of a check](#check-definitions).
   service.checks: Several health checks of the instance.
@@ -74,12 +74,12 @@ Service definitions:
     proxy ignores it.
 
 Check definitions:
-  check.name: The name that people see. A check that is not part of a service definition needs one.
+  check.name: A human-readable name. A check that is not part of a service definition needs one.
   check.id: Identifies the check on its agent. The default is the name, or `service:ID` within a service
     definition, followed by `:1`, `:2` and so on if the service has several checks.
   check.service_id: The instance to which the check belongs. Without one, the check is about the node,
     and its failure affects all services there.
-  check.notes: Text for people, which the agent only stores.
+  check.notes: A human-readable note, which the agent only stores.
   check.status: The status before the first result, which is `passing`, `warning` or, by default,
     `critical`.
   check.token: The ACL token with which the agent registers the check in the catalog.
@@ -90,15 +90,15 @@ Check definitions:
   check.method: The method of an HTTP check. The default is GET.
   check.header: The headers of an HTTP check, each with a list of values.
   check.body: The body of the request of an HTTP check.
-  check.disable_redirects: Makes an HTTP check take a redirect as the answer, instead of following it.
+  check.disable_redirects: Makes an HTTP check treat a redirect as the final response, instead of following it.
   check.tcp: A `HOST:PORT` to connect to. The check passes if the connection is accepted.
   check.tcp_use_tls: Makes a TCP check also complete a TLS handshake.
-  check.udp: A `HOST:PORT` to send a datagram to. The check passes on an answer and on silence, and is
+  check.udp: A `HOST:PORT` to send a datagram to. The check passes whether or not a response arrives, and is
     critical if the datagram is refused.
-  check.grpc: A `HOST:PORT` or `HOST:PORT/SERVICE` to ask with gRPC's health checking protocol.
+  check.grpc: A `HOST:PORT` or `HOST:PORT/SERVICE` to query with gRPC's health checking protocol.
   check.grpc_use_tls: Makes a gRPC check use TLS.
   check.h2ping: A `HOST:PORT` that must answer a PING frame of HTTP/2.
-  check.h2ping_use_tls: Makes that check use TLS. The default is true.
+  check.h2ping_use_tls: Makes an `h2ping` check use TLS. The default is true.
   check.tls_server_name: The name that the target's certificate must have. The default is the host that
     the check connects to.
   check.tls_skip_verify: Accepts any certificate of the target.
@@ -111,10 +111,10 @@ Check definitions:
     needs `interval`, and cannot be combined with another kind of check.
   check.settings: The settings of that type, which its plugin validates. They stay on this agent, and
     no API returns them. They may have 65,536 characters as JSON, and 32 levels of nesting.
-  check.ttl: Makes a check that the application updates itself, for example with
+  check.ttl: Defines a check that the application updates itself, for example with
     `/v1/agent/check/pass/ID`. It becomes critical after this long without an update.
-  check.alias_service: Makes a check that mirrors the health of the instance with this ID.
-  check.alias_node: The node of `check.alias_service`, if it is another one. Alone, it makes a check that
+  check.alias_service: Defines a check that mirrors the health of the instance with this ID.
+  check.alias_node: The node of `check.alias_service`, if that service is on another node. On its own, this key defines a check that
     mirrors the health of that node.
   check.success_before_passing: The number of successes in a row after which the check passes. By
     default one is enough.
@@ -122,7 +122,6 @@ Check definitions:
     exceed `check.failures_before_critical`.
   check.failures_before_critical: The number of failures in a row after which the check is critical. By
     default one is enough.
-  check.deregister_critical_service_after: Removes the service when this check has been critical for so
-    long, but at least for a minute.
+  check.deregister_critical_service_after: Removes the service when this check has been critical for this long. The minimum is one minute.
   check.output_max_size: The number of bytes of output that are kept, if it is lower than
     `check_output_max_size`.

@@ -5,17 +5,16 @@
 
 The node:
   node_name: The name of this node, which must be unique in the cluster. The default is the host name.
-  node_id: A UUID that identifies this node for all time. By default the agent makes one, and keeps it
+  node_id: A UUID that identifies this node permanently. By default the agent generates one, and stores it
     in its data directory.
-  disable_host_node_id: Makes a new node ID at random. If false, the ID is derived from that of the
-    machine.
+  disable_host_node_id: Generates a random node ID. If false, the ID is derived from the machine's ID.
   locality.region: The region of this node. The catalog stores and returns it; only Envoy routes by it.
   locality.zone: The zone of this node within its region.
-  node_meta: Pairs of metadata that the catalog stores with this node. Requests can select nodes by
+  node_meta: Key-value metadata that the catalog stores with this node. Requests can select nodes by
     them with `?node-meta=KEY:VALUE`.
   datacenter: The datacenter that this agent belongs to. The name may have letters, digits, `-` and
     `_`, and is converted to lower case.
-  primary_datacenter: The datacenter that holds the original of ACL policies, global tokens,
+  primary_datacenter: The datacenter that is authoritative for ACL policies, global tokens,
     intentions and config entries. The default is the agent's own.
   data_dir: The directory for the agent's state, which on a server includes the Raft log and
     snapshots. It is required unless the agent runs with `-dev` or is embedded.
@@ -26,29 +25,25 @@ The node:
   reported_version: The release of Consul that this agent claims to be. Other agents, Nomad and
     Terraform read it, and expect the features of that release.
   protocol: The version of Consul's protocol that this agent advertises, 2 or 3.
-  enable_debug: Serves the profiles below `/debug/pprof/` although ACLs are off. With ACLs they are
+  enable_debug: Serves the profiles below `/debug/pprof/` even if ACLs are disabled. With ACLs they are
     always served, and need `operator:read`.
 
 Servers:
   server: Makes this agent a server, which holds the replicated state and takes part in Raft.
   bootstrap_expect: The number of servers to wait for before the first leader is elected. Give all
     servers of a new cluster the same number.
-  bootstrap: Lets this server make itself the leader of a new cluster. At most one server of a
-    datacenter may have it.
-  read_replica: Makes this server receive the log and answer reads, without a vote.
-  restore: The path of a snapshot with which a new cluster begins. The servers answer nothing from the
-    catalog before it is restored. A cluster that has state ignores this key.
-  restore_partial: Lets `restore` leave behind what Proconsul does not keep, instead of refusing the
+  bootstrap: Lets this server elect itself as the leader of a new cluster. Set it on at most one server per datacenter.
+  read_replica: Makes this server receive the Raft log and serve reads, without voting.
+  restore: The path of a snapshot to initialize a new cluster from. The servers serve no catalog data until it is restored. A cluster that already has state ignores this key.
+  restore_partial: Lets `restore` skip the data that Proconsul does not support, instead of rejecting the
     snapshot.
-  snapshot_copy: Makes this agent a read-only server without gossip, which answers from the snapshot
-    that `consul snapshot restore` gives it.
-  performance.raft_multiplier: Fixes Raft's timeouts, from 1 to 10. The heartbeat and election
-    timeouts are this many seconds, and the leader's lease is half as long. By default they are those
-    of 5, but [the heartbeat timeout adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
+  snapshot_copy: Makes this agent a read-only server without gossip, which serves the snapshot that you load with `consul snapshot restore`.
+  performance.raft_multiplier: Sets fixed Raft timeouts, on a scale from 1 to 10. The heartbeat and election
+    timeouts are this many seconds, and the leader's lease is half as long. By default the timeouts correspond to a multiplier of 5, but [the heartbeat timeout adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.
-  raft_snapshot_interval: The least time between two snapshots of a busy server. In a cluster, each
+  raft_snapshot_interval: The minimum time between two snapshots of a busy server. In a cluster, each
     server also delays a snapshot at random by up to this time. 0 means 30 seconds.
   raft_trailing_logs: The number of log entries that a server keeps after a snapshot, so that a slow
     follower can catch up without one. 0 means 10,240.
@@ -59,14 +54,14 @@ Servers:
 
 Autopilot:
   autopilot.cleanup_dead_servers: Lets the leader remove failed servers from the Raft configuration.
-    Like all keys of `autopilot`, it counts only for the first leader of a cluster. Later, use
+    Like all keys of `autopilot`, it applies only to the first leader of a cluster. Later, use
     `consul operator autopilot set-config`.
   autopilot.last_contact_threshold: A server is unhealthy if it has had no contact with the leader for
     longer than this.
   autopilot.max_trailing_logs: A server is unhealthy if its log is more than this many entries behind
     the leader's.
   autopilot.min_quorum: Failed servers are removed only while at least this many servers remain.
-  autopilot.server_stabilization_time: How long a new server must be healthy before it gets its vote.
+  autopilot.server_stabilization_time: How long a new server must be healthy before it becomes a voter.
   autopilot.disable_upgrade_migration, autopilot.redundancy_zone_tag, autopilot.upgrade_version_tag:
     A setting of Consul Enterprise. It is stored and shown, but has no effect, and the agent warns.
 
@@ -74,18 +69,18 @@ Addresses:
   bind_addr: The IP address on which the agent listens for other agents, for both gossip and RPC.
   advertise_addr: The IP address at which other agents reach this one. The default is `bind_addr`, or
     the machine's private address if that is `0.0.0.0`.
-  advertise_addr_ipv4: The node's tagged address `lan_ipv4`. It also stands in for a missing
+  advertise_addr_ipv4: The node's tagged address `lan_ipv4`. It is also the default for
     `advertise_addr` if the agent binds to IPv4.
-  advertise_addr_ipv6: The node's tagged address `lan_ipv6`. It also stands in for a missing
+  advertise_addr_ipv6: The node's tagged address `lan_ipv6`. It is also the default for
     `advertise_addr` if the agent binds to IPv6.
   advertise_addr_wan: The IP address at which other datacenters reach this agent. The default is
     `advertise_addr`.
-  advertise_addr_wan_ipv4: The node's tagged address `wan_ipv4`. It also stands in for a missing
+  advertise_addr_wan_ipv4: The node's tagged address `wan_ipv4`. It is also the default for
     `advertise_addr_wan` if the agent advertises IPv4.
-  advertise_addr_wan_ipv6: The node's tagged address `wan_ipv6`. It also stands in for a missing
+  advertise_addr_wan_ipv6: The node's tagged address `wan_ipv6`. It is also the default for
     `advertise_addr_wan` if the agent advertises IPv6.
-  tagged_addresses: Further addresses of this node, by tag. The agent sets `lan` and `wan` itself.
-  translate_wan_addrs: Makes DNS and HTTP answers about other datacenters give the WAN addresses of
+  tagged_addresses: Additional addresses of this node, by tag. The agent sets `lan` and `wan` itself.
+  translate_wan_addrs: Makes DNS and HTTP responses about other datacenters return the WAN addresses of
     their nodes.
   serf_lan: The IP address on which the agent listens for gossip of its datacenter. The default is
     `bind_addr`.
@@ -107,7 +102,7 @@ Ports:
   ports.https: The port of the HTTP API and the web UI over TLS. -1 turns it off.
   ports.dns: The port of the DNS interface, for UDP and TCP. -1 turns it off.
   ports.dns_tls: The port of DNS over TLS, which uses the certificate of HTTPS. -1 turns it off.
-  ports.server: The TCP port on which a server takes RPC and Raft traffic.
+  ports.server: The TCP port on which a server accepts RPC and Raft traffic.
   ports.serf_lan: The port for gossip within the datacenter, for UDP and TCP.
   ports.serf_wan: The port for gossip between the servers of all datacenters, for UDP and TCP. -1 turns
     it off.
@@ -116,32 +111,30 @@ Ports:
   ports.sidecar_max_port: The highest port that the agent assigns to a sidecar service.
 
 Joining and leaving:
-  retry_join: Agents to join, tried until that succeeds. An entry is `HOST`, `HOST:PORT`, or
+  retry_join: Agents to join, retried until the join succeeds. An entry is `HOST`, `HOST:PORT`, or
     `provider=NAME key=value …` for an auto-join provider; `consul discover` describes the providers.
-  retry_interval: The time between the attempts of `retry_join` that are logged and counted. The agent
-    also tries quietly in between.
-  retry_max: How often `retry_join` is retried before the agent gives up and exits. 0 means no limit.
-  start_join: Agents to join at the start. The agent does not start if it can join none of them.
+  retry_interval: The time between the attempts of `retry_join` that are logged and counted. The agent also retries in between, without logging those attempts.
+  retry_max: How many times `retry_join` is retried before the agent gives up and exits. 0 means no limit.
+  start_join: Agents to join at startup. The agent does not start if it can join none of them.
   retry_join_wan: Servers of other datacenters to join, in the same way as `retry_join`.
   retry_interval_wan: The time between the attempts of `retry_join_wan`.
-  retry_max_wan: How often `retry_join_wan` is retried before the agent exits. 0 means no limit.
-  start_join_wan: Servers of other datacenters to join at the start.
+  retry_max_wan: How many times `retry_join_wan` is retried before the agent exits. 0 means no limit.
+  start_join_wan: Servers of other datacenters to join at startup.
   join_code: A code from `consul invite`, which gives a new agent the addresses, keys and token of a
     cluster. It is also read from `CONSUL_JOIN_CODE`.
   atlas_join: Registers the agent at a rendezvous server, and joins the agents that are registered
     there under the same name.
   atlas_infrastructure: The name under which agents register for `atlas_join`, such as
     `me/infrastructure`.
-  atlas_endpoint: The URL of the rendezvous server for `atlas_join`. The default is `ATLAS_ENDPOINT` of
-    the environment.
-  atlas_token: The token for the rendezvous server. The default is `ATLAS_TOKEN` of the environment.
+  atlas_endpoint: The URL of the rendezvous server for `atlas_join`. The default is the environment variable `ATLAS_ENDPOINT`.
+  atlas_token: The token for the rendezvous server. The default is the environment variable `ATLAS_TOKEN`.
   rejoin_after_leave: Makes the agent join the members that it knew before it stopped, even if it had
     left the cluster.
   leave_on_terminate: Makes the agent leave the cluster before it stops on SIGTERM. The default is true
     for a client agent and false for a server.
   skip_leave_on_interrupt: Makes the agent stop on SIGINT without leaving the cluster. The default is
     true for a server and false for a client agent.
-  performance.leave_drain_time: How long a server that leaves goes on answering requests, so that client
+  performance.leave_drain_time: How long a leaving server continues to serve requests, so that client
     agents can move to other servers.
   reconnect_timeout: How long a failed member of the datacenter is remembered before it is removed. 0
     means 72 hours.
@@ -150,7 +143,7 @@ Joining and leaving:
 Gossip:
   encrypt: The key that encrypts gossip, in base64, as `consul keygen` prints it. It is used only while
     the data directory has no keyring file.
-  encrypt_verify_incoming: Refuses gossip in plain text if there is a key. Set it to false while you
+  encrypt_verify_incoming: Rejects unencrypted gossip if a key is set. Set it to false while you
     introduce encryption to a running cluster.
   encrypt_verify_outgoing: Sends only encrypted gossip if there is a key. Set it to false while you
     introduce encryption to a running cluster.
@@ -167,7 +160,7 @@ Gossip:
     messages in each round of gossip.
   gossip_lan.probe_interval, gossip_wan.probe_interval: The time between two probes, each of which
     tests whether one member is alive.
-  gossip_lan.probe_timeout, gossip_wan.probe_timeout: How long a probe waits for a direct answer before
+  gossip_lan.probe_timeout, gossip_wan.probe_timeout: How long a probe waits for a direct response before
     it asks other members to try.
   gossip_lan.suspicion_mult, gossip_wan.suspicion_mult: Scales the time that a suspected member has to
     refute the suspicion before it is declared failed. The time also grows with the probe interval
@@ -190,20 +183,20 @@ Services, checks and watches:
     check can then run these types as the agent, with settings of their choice.
   check_output_max_size: The number of bytes of a check's output that are kept.
   check_update_interval: Delays the write to the catalog when only the output of a check has changed,
-    by 0.5 to 1.5 times this duration. A new status is written at once, and with 0 so is new output.
+    by 0.5 to 1.5 times this duration. A status change is always written immediately. With 0, changed output is also written immediately.
   discard_check_output: Drops the output of checks, so that changing output causes no writes.
-  disable_remote_repair: Refuses the repairs that other agents pass on, such as `consul maint -node` and
+  disable_remote_repair: Rejects the repair requests that other agents forward, such as `consul maint -node` and
     `consul checks run -node`.
   disable_remote_exec: Ignores the commands that `consul exec` sends.
   watches: Watches that the agent runs. Each has a `type` and its parameters, as in `consul watch`, and
     either a command in `args`, or `handler_type = "http"` with a URL in `http_handler_config.path`.
 
 DNS:
-  domain: The domain for which the DNS interface answers.
-  alt_domain: A second domain for which the DNS interface answers.
-  recursors: DNS servers to which questions about other domains are forwarded, each as `HOST` or
+  domain: The domain for DNS queries.
+  alt_domain: A second domain for DNS queries.
+  recursors: DNS servers to which queries for other domains are forwarded, each as `HOST` or
     `HOST:PORT`.
-  dns_config.recursor_strategy: The order in which the recursors are asked, `sequential` or `random`.
+  dns_config.recursor_strategy: The order in which the recursors are queried, `sequential` or `random`.
   dns_config.recursor_timeout: How long the agent waits for one recursor.
   dns_config.only_passing: Leaves out instances with a check in the state `warning`. Critical instances
     are always left out.
@@ -216,47 +209,43 @@ DNS:
   dns_config.use_cache: Answers lookups from the agent's cache, which blocking queries keep up to date.
   dns_config.cache_max_age: How long the result of a prepared query is reused under
     `dns_config.use_cache`. 0 means one second.
-  dns_config.serve_stale_max_age: How long a client agent that reaches no server answers lookups of a
-    service from the last state that it knew. 0 turns these answers off.
-  dns_config.a_record_limit: The most A or AAAA records in an answer about a service. 0 means as many as
+  dns_config.serve_stale_max_age: How long a client agent that cannot reach any server answers service lookups from its last known state. 0 disables these stale responses.
+  dns_config.a_record_limit: The maximum number of A or AAAA records in the response to a service query. 0 means as many as
     the other limits allow.
-  dns_config.udp_answer_limit: The most records in a UDP answer to a client that accepts only 512 bytes.
+  dns_config.udp_answer_limit: The maximum number of records in a UDP response to a client that accepts only 512 bytes.
     Values above 8 count as 8.
-  dns_config.enable_truncate: Sets the flag TC on a UDP answer that leaves out instances, so that the
-    client asks again over TCP.
-  dns_config.disable_compression: Writes the names in answers without compression.
-  dns_config.enable_additional_node_meta_txt: Adds a node's metadata to answers, as TXT records in the
-    additional section. Questions for TXT records get it in any case.
+  dns_config.enable_truncate: Sets the TC (truncated) flag on a UDP response that omits instances, so that the client retries over TCP.
+  dns_config.disable_compression: Disables name compression in DNS responses.
+  dns_config.enable_additional_node_meta_txt: Adds a node's metadata to responses, as TXT records in the
+    additional section. Queries for TXT records always return the metadata.
   dns_config.soa.refresh: The field REFRESH of the SOA record, in seconds.
   dns_config.soa.retry: The field RETRY of the SOA record, in seconds.
   dns_config.soa.expire: The field EXPIRE of the SOA record, in seconds.
   dns_config.soa.min_ttl: The TTL and the field MINIMUM of the SOA record, in seconds. Resolvers cache
-    negative answers for this long.
+    negative responses for this long.
 
 HTTP and the web UI:
   http_config.allow_write_http_from: The networks, such as `127.0.0.0/8`, from which methods other than
     GET, HEAD and OPTIONS are accepted. An empty list allows all.
-  http_config.allowed_hosts: Further host names under which browsers may use the agent, such as
+  http_config.allowed_hosts: Additional host names under which browsers may use the agent, such as
     `consul.example.com`, `*.example.com` or `*`. The list protects against DNS rebinding.
-  http_config.allowed_origins: Other origins whose web pages may change something, such as
+  http_config.allowed_origins: Other origins whose web pages may send write requests, such as
     `https://example.com` or `*`.
-  http_config.block_endpoints: Prefixes of paths, such as `/v1/kv`, whose requests are refused.
-  http_config.response_headers: Headers that are added to the answers of the HTTP API.
-  http_config.max_header_bytes: The largest size of a request line with its headers. 0 means 1 MiB.
+  http_config.block_endpoints: Path prefixes, such as `/v1/kv`, for which requests are rejected.
+  http_config.response_headers: Headers that are added to the responses of the HTTP API.
+  http_config.max_header_bytes: The maximum size of a request line with its headers. 0 means 1 MiB.
     HTTP/2 allows at most 256 KiB.
   http_config.use_cache: Lets requests use the agent's cache with `?cached`. If false, the parameter is
     ignored.
-  disable_http_unprintable_char_filter: Allows unprintable characters in the names of keys that are
-    written, and of events.
+  disable_http_unprintable_char_filter: Allows unprintable characters in event names, and in the names of keys that are written.
   use_streaming_backend: Lets a client agent subscribe to the changes of services, and answer health
-    queries and DNS questions from materialized views. With false, it asks for whole lists.
+    queries and DNS queries from materialized views. If false, the agent fetches complete lists.
   default_query_time: How long a blocking query waits if it has no `?wait`.
-  max_query_time: The longest time that a blocking query may ask to wait.
-  discovery_max_stale: If above 0, reads for service discovery that name no consistency mode may be
-    answered by any server whose last contact with the leader is at most this old.
-  cache.entry_fetch_rate: How many times per second one entry of the agent's cache may ask the servers.
+  max_query_time: The maximum time that a blocking query may wait.
+  discovery_max_stale: If above 0, service discovery reads that specify no consistency mode may be served by any server whose last contact with the leader is at most this old.
+  cache.entry_fetch_rate: How many times per second the agent may fetch one cache entry from the servers.
     By default there is no limit.
-  cache.entry_fetch_max_burst: How many times in a row an entry may ask before
+  cache.entry_fetch_max_burst: How many times an entry may be fetched in a burst before
     `cache.entry_fetch_rate` applies.
   ui_config.enabled: Serves the built-in web UI on the ports of HTTP and HTTPS.
   ui_config.content_path: The path at which the web UI is served.
@@ -265,50 +254,49 @@ HTTP and the web UI:
     named `service` on each service, and fills in `{{Service.Name}}` and `{{Datacenter}}`.
 
 Limits:
-  limits.http_max_conns_per_client: The most HTTP connections that one IP address may have open. A
-    further one is answered with 429. 0 turns this limit off.
+  limits.http_max_conns_per_client: The maximum number of open HTTP connections per IP address. Additional connections get a 429 response. 0 turns this limit off.
   limits.https_handshake_timeout: How long a client of HTTPS may take for the TLS handshake.
   limits.kv_max_value_size: The maximum size of a value in the key-value store, in bytes. The agent that
-    receives the HTTP request applies it, and answers 413, so set it on client agents too.
-  limits.txn_max_req_len: The largest body of a request to `/v1/txn`, in bytes. If
-    `limits.kv_max_value_size` is larger, that applies.
-  limits.rpc_rate: How many requests per second this agent may make to the servers' state. A negative
+    receives the HTTP request enforces the limit and returns 413, so set it on client agents too.
+  limits.txn_max_req_len: The maximum body size of a request to `/v1/txn`, in bytes. If
+    `limits.kv_max_value_size` is larger, it applies instead.
+  limits.rpc_rate: How many requests per second this agent may send to the servers. A negative
     number means no limit. Session renewals are counted separately, at the same rate.
-  limits.rpc_max_burst: How many requests this agent may make in a row before `limits.rpc_rate` applies.
+  limits.rpc_max_burst: How many requests this agent may send in a burst before `limits.rpc_rate` applies.
   limits.request_limits.mode: What a server does with requests beyond its
     [request rate limits](limits.md#request-rate-limits). `disabled` counts nothing, `permissive` logs
-    and counts them, and `enforcing` also refuses them. Client agents ignore it.
+    and counts them, and `enforcing` also rejects them. Client agents ignore it.
   limits.request_limits.read_rate: How many reads per second this server accepts from all callers
-    together, after a burst of ten times as many. A negative number means no limit.
+    together. The burst size is ten times this rate. A negative number means no limit.
   limits.request_limits.write_rate: How many writes per second this server accepts from all callers
-    together, after a burst of ten times as many. A negative number means no limit.
-  limits.rpc_max_conns_per_client: The most connections that one IP address may have open at the server
+    together. The burst size is ten times this rate. A negative number means no limit.
+  limits.rpc_max_conns_per_client: The maximum number of connections that one IP address may have open at the server
     port. 0 turns this limit off.
   limits.rpc_handshake_timeout: How long a new connection to the server port may take to announce its
     protocol, and to complete the TLS handshake.
 
 History of changes:
   changes.max_count: The number of changes that the servers keep for `/v1/changes`. 0 keeps none. As
-    with all keys of this section, the leader's value holds for all servers.
-  changes.max_bytes: The memory that those changes may take, in bytes.
+    with all keys of this section, the leader's value applies to all servers.
+  changes.max_bytes: The maximum memory for the retained changes, in bytes.
   kv_history.max_versions: The number of versions that are kept of a key whose history is switched on,
     including the current one.
-  kv_history.max_bytes: The memory that the earlier versions of all keys may take, in bytes.
+  kv_history.max_bytes: The maximum memory for the earlier versions of all keys, in bytes.
   kv_history.prefixes[].prefix: A prefix of keys that has its own limit of versions. The longest
-    matching prefix counts.
+    matching prefix applies.
   kv_history.prefixes[].max_versions: The number of versions that are kept of each key with that prefix.
 
 Access control:
-  acl.enabled: Switches ACLs on. Set it on every agent. By default they are off, unless `acl_datacenter`
+  acl.enabled: Enables ACLs. Set it on every agent. By default they are off, unless `acl_datacenter`
     is set.
-  acl.default_policy: Decides about requests to which no rule applies, `allow` or `deny`. The default is
+  acl.default_policy: The policy for requests that match no rule, `allow` or `deny`. The default is
     `allow`.
-  acl.down_policy: Decides while the servers that know a token cannot be reached. `extend-cache`, the
-    default, goes on using expired cache entries, and `async-cache` also renews them in the
+  acl.down_policy: The policy that applies while a token cannot be resolved because the servers are unreachable. `extend-cache`, the
+    default, keeps using expired cache entries, and `async-cache` also renews them in the
     background. The other values are `allow` and `deny`.
-  acl.token_ttl: How long an agent relies on a token that it had to fetch. The default is 30 seconds.
-  acl.policy_ttl: How long an agent relies on a policy that it had to fetch.
-  acl.role_ttl: How long an agent relies on a role that it had to fetch. The default is 30 seconds.
+  acl.token_ttl: How long an agent caches a token that it fetched from the servers. The default is 30 seconds.
+  acl.policy_ttl: How long an agent caches a policy that it fetched from the servers.
+  acl.role_ttl: How long an agent caches a role that it fetched from the servers. The default is 30 seconds.
   acl.enable_key_list_policy: Requires the permission `list` on a prefix to list its keys. It is off by
     default.
   acl.enable_token_persistence: Keeps the tokens of `consul acl set-agent-token` in the data directory,
@@ -317,23 +305,21 @@ Access control:
     the primary one. It is off by default.
   acl.issue_agent_tokens: Makes this server create an agent token for itself, and one for each client
     agent that joins with a join code. It is only for servers of the primary datacenter.
-  acl.tokens.initial_management: A secret of which the leader of the primary datacenter makes a
-    management token, instead of `consul acl bootstrap`. While the key is set, each new leader makes
-    the token again if it was deleted.
-  acl.tokens.default: The token for requests that bring none.
+  acl.tokens.initial_management: The secret of a management token that the leader of the primary datacenter creates, as an alternative to `consul acl bootstrap`. While this key is set, each new leader recreates the token if it was deleted.
+  acl.tokens.default: The token for requests that have no token.
   acl.tokens.agent: The token for the agent's own work, such as registering its node and sending its
     coordinate.
-  acl.tokens.agent_recovery: A secret that this agent alone accepts for its own routes, even when no
+  acl.tokens.agent_recovery: A secret that only this agent accepts, for its own endpoints, even when no
     server can be reached.
   acl.tokens.config_file_service_registration: The token for services and checks in configuration files
-    that name none of their own.
+    that do not specify their own token.
   acl.tokens.dns: The token for DNS lookups, instead of `acl.tokens.default`.
   acl.tokens.replication: The token with which the servers of a secondary datacenter read from the
     primary one.
 
 TLS:
   tls.defaults.ca_file: A PEM file with the certificate authorities against which the certificates of
-    others are verified. Each key of `tls.defaults` holds for both the server port and HTTPS, unless
+    others are verified. Each key of `tls.defaults` applies to both the server port and HTTPS, unless
     `tls.internal_rpc` or `tls.https` has its own value.
   tls.defaults.ca_path: A directory of such PEM files. It is used if there is no `tls.defaults.ca_file`.
   tls.defaults.cert_file: A PEM file with this agent's certificate.
@@ -346,8 +332,8 @@ TLS:
     has signed. It is off by default. A reload does not close open connections.
   tls.defaults.verify_outgoing: Uses TLS for all connections to servers, and verifies their
     certificates. It is off by default.
-  tls.defaults.verify_server_hostname: Accepts as a server only the holder of a certificate for
-    `server.DATACENTER.DOMAIN`, so that a client agent cannot pose as one. It implies
+  tls.defaults.verify_server_hostname: Requires servers to present a certificate for
+    `server.DATACENTER.DOMAIN`, so that a client agent cannot impersonate a server. It implies
     `tls.defaults.verify_outgoing`, and is off by default.
   tls.internal_rpc.ca_file: Overrides `tls.defaults.ca_file` for traffic between agents.
   tls.internal_rpc.ca_path: Overrides `tls.defaults.ca_path` for traffic between agents.
@@ -374,16 +360,16 @@ TLS:
     `connect.enabled`.
   auto_encrypt.tls: Makes this client agent get its certificate from the servers. It needs a CA file to
     verify them.
-  auto_encrypt.dns_san: Further DNS names for the certificate of `auto_encrypt.tls`.
-  auto_encrypt.ip_san: Further IP addresses for the certificate of `auto_encrypt.tls`.
+  auto_encrypt.dns_san: Additional DNS names for the certificate of `auto_encrypt.tls`.
+  auto_encrypt.ip_san: Additional IP addresses for the certificate of `auto_encrypt.tls`.
 
 Connect and config entries:
-  connect.enabled: Switches on the certificate authority for services. Only the servers' value counts.
+  connect.enabled: Enables the certificate authority for services. The setting has an effect only on servers.
   connect.ca_provider: The provider of that authority. Only `consul`, the default, works.
   connect.ca_config: Settings of that authority, such as `leaf_cert_ttl`, `private_key_type`,
-    `private_key` and `root_cert`. They count only until the first root is made. Later, use
+    `private_key` and `root_cert`. They apply only until the first root certificate is created. Later, use
     `consul connect ca set-config`.
-  default_intention_policy: Decides about connections to which no intention applies, `allow` or `deny`.
+  default_intention_policy: The policy for connections that match no intention, `allow` or `deny`.
     The default is `acl.default_policy` if ACLs are on, and otherwise `allow`.
   config_entries.bootstrap: Config entries that the leader of the primary datacenter writes if they do
     not exist.
@@ -394,10 +380,8 @@ Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
   log_json: Changes the format of the log to one JSON object per line. This includes the banner, errors
-    during the start, and what plugins print with `console.log`. Only the flag can apply to a mistake in the command line,
-    or to a configuration file that cannot be parsed. The error for an argument or variable that is not UTF-8 remains plain text.
-  log_file: Also writes the log to files. The value is a directory, or a path from which the names of
-    the files are made.
+    during the start, and what plugins print with `console.log`. Errors in the command line, or in a configuration file that cannot be parsed, are printed as JSON only if you use the flag. The error for an argument or variable that is not UTF-8 remains plain text.
+  log_file: Also writes the log to files. The value is a directory, or a path from which the file names are derived.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
   log_rotate_duration: The age at which a new log file is started. The default is 24 hours.
   log_rotate_max_files: How many older log files are kept. 0 keeps all, and a negative number none.
@@ -430,7 +414,7 @@ Telemetry:
   telemetry.metrics_prefix: The first part of the name of every [metric](metrics.md).
   telemetry.disable_hostname: Leaves the host name out of the names of gauges. It is true by default
     in an agent from `createAgent`.
-  telemetry.prefix_filter: Rules that keep or drop metrics by the beginning of their names, such as
+  telemetry.prefix_filter: Rules that keep or drop metrics by name prefix, such as
     `+consul.raft` and `-consul.api`. The longest matching prefix decides. The metric `rpc.server.call` is
     off unless a rule is exactly `+consul.rpc.server.call`.
   telemetry.filter_default: Keeps the metrics that no rule of `telemetry.prefix_filter` matches.
