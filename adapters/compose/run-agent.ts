@@ -86,8 +86,8 @@ export function runAgent(options: RunAgentOptions): Promise<number> {
 function withRemedy(reason: string): string {
   if (!reason.endsWith(": permission denied")) return reason;
   return reason.endsWith("bind: permission denied")
-    ? `${reason}. A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket a folder of the agent's user`
-    : `${reason}. The agent must read its configuration and keys (chown -R root:GROUP FOLDER; chmod -R g+rX FOLDER), and own its data and log (chown -R USER FOLDER)`;
+    ? `${reason}. A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket needs a directory that the agent's user can write to`
+    : `${reason}. The agent must be able to read its configuration and keys (chown -R root:GROUP DIR; chmod -R g+rX DIR), and own its data and log (chown -R USER DIR)`;
 }
 
 async function run(given: RunAgentOptions, output: AgentOutput): Promise<number> {

@@ -111,7 +111,7 @@ async function loadModules(options: UserPluginsOptions): Promise<readonly Loaded
 
   const modules = await options.loadModules(moduleEntries, objectNames).catch((cause: unknown) => {
     if (objectNames.length === 0) throw cause;
-    const advice = `The block of a plugin that is a part of this program goes under its name: ${objectNames.join(", ")}`;
+    const advice = `The block of a compiled-in plugin must use the plugin's name: ${objectNames.join(", ")}`;
     throw new AgentError("config-invalid", { message: `${describeThrown(cause)}. ${advice}`, cause });
   });
   const missing = modules.find(({ plugin, status }) => plugin === undefined && status.isRequired);

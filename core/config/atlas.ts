@@ -34,6 +34,8 @@ export function atlasJoinEntries(values: Values, { host, warnings, validateOnly 
   if (endpoint !== "" && parseRendezvousUrl(endpoint) === undefined)
     throw configError("-atlas-endpoint (atlas_endpoint, ATLAS_ENDPOINT) must be a URL such as https://meet.example.com:7223");
   if (token === "" && !validateOnly)
-    throw configError(`-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Make one at the rendezvous server: ${create}`);
+    throw configError(
+      `-atlas-join needs -atlas-token (atlas_token, ATLAS_TOKEN). Create one on the rendezvous server: ${create}`,
+    );
   return [formatAutoJoinEntry({ provider: "atlas", options: { infrastructure, endpoint, token } })];
 }

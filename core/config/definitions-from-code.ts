@@ -36,7 +36,7 @@ export function parseService(given: ServiceDefinitionInput): ServiceDefinition {
   return parse("service", given, (settings, errors) => {
     const service = serviceFromFile(settings, errors);
     const kind = settings.get("kind") ?? "";
-    if (kind !== service.kind) errors.push(`unknown kind "${kind}". Leave it out for a service that is no proxy or gateway`);
+    if (kind !== service.kind) errors.push(`unknown kind "${kind}". Leave it out for a service that is not a proxy or gateway`);
     return service;
   });
 }

@@ -105,7 +105,7 @@ function versionOf(values: Values, key: string, warnings: string[]): TlsVersion 
   const version = versions.get(given);
   if (version === undefined)
     addOnce(values.errors, `${key}: value ${given} not supported, please specify one of [tls12, tls13, TLSv1_2, TLSv1_3]`);
-  else if (version === "retired") addOnce(warnings, `${key}: this agent speaks nothing older than TLS 1.2 (RFC 8996)`);
+  else if (version === "retired") addOnce(warnings, `${key}: this agent does not support versions older than TLS 1.2 (RFC 8996)`);
   else return version;
   return "TLSv1.2";
 }

@@ -245,7 +245,7 @@ function warnAboutUnreachableLimits(
     const needed = descriptorsForClient(count);
     if (needed > available)
       warnings.push(
-        `${key} is ${count}, but one client gets so many connections only with ${needed} file descriptors, and the system allows ${available}. ${descriptorsRemedy}`,
+        `${key} is ${count}, but that many connections from one client need ${needed} file descriptors, and the system allows ${available}. ${descriptorsRemedy}`,
       );
   }
 

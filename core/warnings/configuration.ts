@@ -9,7 +9,7 @@ export const reloadFailed: WarningType = {
   code: "reload-failed",
   severity: "warning",
   summary: "The last reload failed, so the agent runs with its earlier configuration, and may not start again.",
-  remedy: "Fix the error that the cause names, and run consul reload.",
+  remedy: "Fix the error shown in the cause, and run consul reload.",
   delay: 0,
 };
 
@@ -33,7 +33,7 @@ export const checkCannotRun: WarningType = {
   code: "check-cannot-run",
   severity: "warning",
   summary: "A health check cannot run, so it does not show whether its service works.",
-  remedy: "Load the plugin or enable the setting that the cause names, and restart the agent. Or replace the check.",
+  remedy: "Load the plugin or enable the setting named in the cause, and restart the agent. Or replace the check.",
   delay: 0,
   causedBy: [pluginFailed],
 };
@@ -42,7 +42,7 @@ export const serviceDefaultsUnavailable: WarningType = {
   code: "service-defaults-unavailable",
   severity: "warning",
   summary: "The agent cannot read the central defaults of a proxy or gateway, so its configuration may be out of date.",
-  remedy: "Fix the error that the cause names. With ACLs, the registration's token needs service:read for the service.",
+  remedy: "Fix the error shown in the cause. With ACLs, the registration's token needs service:read for the service.",
   delay: 30_000,
   causedBy: [catalogSyncFailing, ...leaderOutages, agentTokenInvalid],
 };
@@ -50,8 +50,8 @@ export const serviceDefaultsUnavailable: WarningType = {
 export const rebootCleanupFailing: WarningType = {
   code: "reboot-cleanup-failing",
   severity: "warning",
-  summary: "The machine has rebooted, and the agent cannot end its node's earlier sessions, which may still hold locks.",
-  remedy: "Fix the error that the cause names. With ACLs, the agent token needs node:write for this node.",
+  summary: "The machine has rebooted, and the agent cannot invalidate its node's earlier sessions, which may still hold locks.",
+  remedy: "Fix the error shown in the cause. With ACLs, the agent token needs node:write for this node.",
   delay: 30_000,
   causedBy: [catalogSyncFailing, ...leaderOutages, agentTokenInvalid],
 };

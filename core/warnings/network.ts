@@ -52,8 +52,8 @@ export const certificateNotYetValid: WarningType = {
 export const certificateFilesUnusable: WarningType = {
   code: "certificate-files-unusable",
   severity: "warning",
-  summary: "The changed certificate files cannot be used. The agent keeps the old certificates, but could not restart.",
-  remedy: "Fix the files that ca_file, cert_file and key_file name. The agent reads them again by itself.",
+  summary: "The changed certificate files cannot be used. The agent keeps using the old certificates, but a restart would fail.",
+  remedy: "Fix the files set in ca_file, cert_file and key_file. The agent reloads them automatically.",
 };
 
 export const httpsCertificateMissing: WarningType = {
@@ -316,7 +316,7 @@ export const serversUnreachable: WarningType = {
   code: "servers-unreachable",
   severity: "critical",
   summary: "The agent cannot connect to any server, so its requests fail and its health data is out of date.",
-  remedy: "Make sure that the servers run, and that no firewall blocks their server port (TCP 8300 by default).",
+  remedy: "Make sure that the servers are running, and that no firewall blocks their server port (TCP 8300 by default).",
   causedBy: [noKnownServers, ...tlsFailures, autoEncryptRefused, autoEncryptDenied, autoEncryptFailing],
 };
 
@@ -353,7 +353,8 @@ export const bootstrapWaiting: WarningType = {
   code: "bootstrap-waiting",
   severity: "critical",
   summary: "This server has no leader, because it still waits for other servers to bootstrap the cluster or to add it.",
-  remedy: "Start as many servers as bootstrap_expect says, with the same value on each, and join them with retry_join.",
+  remedy:
+    "Start the number of servers that bootstrap_expect specifies, with the same value on each, and join them with retry_join.",
   delay: electionDelay,
   causedBy: [...joinRefusals, joinFailing, discoveryFailing, ...peerFailures],
 };
@@ -389,7 +390,7 @@ export const catalogSyncFailing: WarningType = {
   code: "catalog-sync-failing",
   severity: "critical",
   summary: "The agent cannot update its services and checks in the catalog, so its health data is out of date.",
-  remedy: "Fix the error that the cause names. The agent keeps trying.",
+  remedy: "Fix the error shown in the cause. The agent keeps trying.",
   // The longest time until the next attempt in a small cluster.
   delay: 30_000,
   causedBy: [...leaderOutages, agentTokenInvalid, nodeNameConflict, nodeIdConflict],

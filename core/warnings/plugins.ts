@@ -14,7 +14,7 @@ export const pluginErrors: WarningType = {
   code: "plugin-errors",
   severity: "warning",
   summary: "A plugin keeps throwing errors.",
-  remedy: "Fix the plugin, or the system that it depends on. The agent's log has the place in the code.",
+  remedy: "Fix the plugin, or the system that it depends on. The agent's log shows where in the code the error occurred.",
   delay: 30_000,
   expiresAfter: 120_000,
 };

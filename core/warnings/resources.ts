@@ -9,7 +9,7 @@ export const serverCannotWrite: WarningType = {
   code: "server-cannot-write",
   severity: "critical",
   summary: "The server cannot write to its disk, so it does not count for the quorum.",
-  remedy: "Free space and inodes, or make the file system writable. The server then writes again by itself.",
+  remedy: "Free space and inodes, or make the file system writable. The server then resumes writing automatically.",
   delay: measuredDelay,
 };
 
@@ -18,7 +18,7 @@ const diskRemedy = "Free space on that disk or enlarge it, or delete keys or der
 export const diskFull: WarningType = {
   code: "disk-full",
   severity: "critical",
-  summary: "The server has less disk space than it needs. If a majority does, writes that add data are refused.",
+  summary: "The server has less disk space than it needs. If this is true of most servers, writes that add data are refused.",
   remedy: diskRemedy,
   delay: measuredDelay,
 };
@@ -26,7 +26,8 @@ export const diskFull: WarningType = {
 export const diskLow: WarningType = {
   code: "disk-low",
   severity: "warning",
-  summary: "The server's disk space is low. Writes that add data are refused if they would leave a majority too little.",
+  summary:
+    "The server's disk space is low. Writes that add data are refused if they would leave most servers with too little space.",
   remedy: diskRemedy,
   delay: measuredDelay,
   causedBy: [diskFull],
@@ -72,7 +73,7 @@ export const memoryLow: WarningType = {
 export const processPaused: WarningType = {
   code: "process-paused",
   severity: "warning",
-  summary: "The agent's process is paused again and again, so requests are slow and others may take it for failed.",
+  summary: "The agent's process is paused repeatedly, so requests are slow and other agents may mark it as failed.",
   remedy: "Give it more CPU time or memory. Look for a CPU limit of its container, swapping, or an overloaded host.",
   // It is raised only after several pauses.
   delay: 0,
@@ -81,8 +82,8 @@ export const processPaused: WarningType = {
 export const resourcesExhausted: WarningType = {
   code: "resources-exhausted",
   severity: "critical",
-  summary: "The system refuses the agent further files, sockets or processes, so its work has to wait.",
-  remedy: "Raise the limit that the cause names, usually that of open files (ulimit -n, or LimitNOFILE in systemd).",
+  summary: "The agent has reached a system limit on files, sockets or processes, so its work has to wait.",
+  remedy: "Raise the limit named in the cause, usually the limit on open files (ulimit -n, or LimitNOFILE in systemd).",
   delay: measuredDelay,
   expiresAfter: 15_000,
 };
@@ -91,6 +92,6 @@ export const limitReached: WarningType = {
   code: "limit-reached",
   severity: "warning",
   summary: "The agent keeps refusing or delaying requests or connections, because they exceed a limit.",
-  remedy: "Find the busiest callers with `consul top`, and reduce their load, or raise the limit that the cause names.",
+  remedy: "Find the busiest callers with `consul top`, and reduce their load, or raise the limit named in the cause.",
   expiresAfter: 30_000,
 };

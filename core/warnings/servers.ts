@@ -7,7 +7,7 @@ export const raftSnapshotFailing: WarningType = {
   code: "raft-snapshot-failing",
   severity: "warning",
   summary: "The server cannot save or install Raft snapshots, so its log grows or it cannot catch up.",
-  remedy: "Fix the error that the cause names. Check that raft/snapshots in the data directory is writable and has room.",
+  remedy: "Fix the error shown in the cause. Check that raft/snapshots in the data directory is writable and has room.",
   // Attempts are 30 s apart, and each may take minutes.
   expiresAfter: 300_000,
   causedBy: [serverCannotWrite, diskFull],
@@ -16,7 +16,7 @@ export const raftSnapshotFailing: WarningType = {
 export const serverBehind: WarningType = {
   code: "server-behind",
   severity: "critical",
-  summary: "The server is far behind the leader, so reads at it are slow or fail, unless they allow stale data.",
+  summary: "The server is far behind the leader, so reads from it are slow or fail, unless they allow stale data.",
   remedy: "Check its disk, and its network link to the leader. A new server may only need more time for a large snapshot.",
   // It is raised while a leader is known, and a congested link loses the leader now and then.
   expiresAfter: 15_000,
@@ -27,15 +27,15 @@ export const leadershipFailing: WarningType = {
   code: "leadership-failing",
   severity: "critical",
   summary: "The server was elected, but cannot begin its work as the leader.",
-  remedy: "Fix the error that the cause names. The server keeps trying.",
+  remedy: "Fix the error shown in the cause. The server keeps trying.",
   causedBy: [serverCannotWrite],
 };
 
 export const memberNotReconciled: WarningType = {
   code: "member-not-reconciled",
   severity: "warning",
-  summary: "The leader cannot bring a node of the catalog in line with gossip, so its address or health may be wrong.",
-  remedy: "Resolve the conflict that the cause names. Each agent needs a node name and a node ID of its own.",
+  summary: "The leader cannot reconcile a node in the catalog with gossip, so its address or health may be wrong.",
+  remedy: "Resolve the conflict shown in the cause. Each agent needs a node name and a node ID of its own.",
   // Gossip and the connections between servers disagree for a minute when a server has moved.
   delay: 90_000,
   // Each member is compared at least once a minute, until gossip forgets it.
@@ -55,7 +55,8 @@ export const replicationFailing: WarningType = {
   code: "replication-failing",
   severity: "warning",
   summary: "The leader cannot replicate from the primary datacenter, so its copy is out of date.",
-  remedy: "Check that the primary datacenter is reachable, and that the replication token is set and has the permissions.",
+  remedy:
+    "Check that the primary datacenter is reachable, and that the replication token is set and has the required permissions.",
   // An election in the primary datacenter, and then the longest pause between two attempts.
   delay: 30_000,
   causedBy: [datacenterUnreachable],

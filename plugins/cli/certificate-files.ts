@@ -29,7 +29,7 @@ export const certificateFlags = {
 } as const;
 
 export function requireCertificatesPort({ certificates }: CliContext): Certificates {
-  if (certificates === undefined) throw new CommandError("This runtime cannot make certificates. Use Node, Bun or Deno.");
+  if (certificates === undefined) throw new CommandError("This runtime cannot create certificates. Use Node, Bun or Deno.");
   return certificates;
 }
 

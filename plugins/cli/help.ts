@@ -23,7 +23,7 @@ export function rootHelp(table: CommandTable): string {
     "  * left out",
     "",
     "  consul help COMMAND   explains a command, with examples",
-    "  consul -version       says what this program is",
+    "  consul -version       shows the version",
     "",
   );
   return lines.join("\n");
@@ -43,7 +43,7 @@ export function groupHelp(group: Entry, table: CommandTable): string {
     ...listing(below),
     ...legend,
     "",
-    `  consul help ${group.path} SUBCOMMAND   explains one, with examples`,
+    `  consul help ${group.path} SUBCOMMAND   explains a subcommand, with examples`,
     "",
   ].join("\n");
 }

@@ -63,7 +63,7 @@ async function create({ context, flags: { ttl, uses } }: InviteCall, issuer: Joi
   if (!Encrypted)
     printError(
       context,
-      `Warning: without a gossip key, anyone who reaches an agent can join with no code. ${issuer.remedies.unencrypted}`,
+      `Warning: without a gossip key, anyone who reaches an agent can join without a code. ${issuer.remedies.unencrypted}`,
     );
 }
 

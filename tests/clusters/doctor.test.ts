@@ -164,7 +164,7 @@ describe("consul doctor", () => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
     const { stdout } = await throughProxy(agent, [insecure], failAllMembers);
-    assert.match(stdout, /reaches too few servers.*\n +The leader reaches servers that seem failed/);
+    assert.match(stdout, /cannot reach enough servers.*\n +The leader can reach servers that this agent sees as failed/);
   });
 
   it("`consul doctor` reports a failed server, and then a lost quorum", async (test) => {
@@ -304,7 +304,7 @@ describe("consul doctor", () => {
       const real = JSON.parse(body);
       return [200, JSON.stringify({ ...real, Servers: [...real.Servers, gone] })];
     });
-    assert.match(stdout, /Failed: 10\.0\.0\.3:8300\. Gossip knows no member with the Raft ID of 10\.0\.0\.3:8300\./);
+    assert.match(stdout, /Failed: 10\.0\.0\.3:8300\. No gossip member has the Raft ID of 10\.0\.0\.3:8300\./);
   });
 
   it("`consul doctor` does not take an unrelated critical warning for the cause of an outage", async (test) => {
@@ -353,7 +353,7 @@ describe("consul doctor", () => {
     assert.deepEqual(withManagement.stdout.match(/^(CRITICAL|WARNING)/gm), ["CRITICAL"], withManagement.stdout);
     for (const { stdout } of [withManagement, withRecovery]) {
       assert.match(stdout, /^CRITICAL .*leader/);
-      assert.doesNotMatch(stdout, /Give a token/);
+      assert.doesNotMatch(stdout, /(?:Give|Use) a token/);
     }
     assert.equal(info.code, 0, info.stderr);
   });

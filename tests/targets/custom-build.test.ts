@@ -184,7 +184,7 @@ describe("`consul build` in a project", () => {
       assert.match(await validate(custom, 'plugins { "./other.mjs" {} }'), /The plugins were not checked/);
       assert.match(
         (await run(custom, ["agent", "-config-file=test.hcl"], { cwd: server })).stderr,
-        /under its name: inventory, echo/,
+        /must use the plugin's name: inventory, echo/,
       );
       assert.match(
         await validate(custom, 'plugins { "./other.mjs" {}, "echo" { config { wait = "soon" } } }'),

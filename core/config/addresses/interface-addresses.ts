@@ -173,7 +173,7 @@ export function applyAddressMath(operation: string, value: string, entry: Interf
   const kind = operation.toLowerCase();
   if (kind === "mask") {
     if (!/^\d+$/.test(value) || Number(value) > bits)
-      return throwTemplateError(`${goQuote(value)} is no mask of 0 to ${bits} bits`);
+      return throwTemplateError(`${goQuote(value)} is not a mask of 0 to ${bits} bits`);
     const masked = 2n ** BigInt(bits - Number(value));
     const prefixLength = Math.min(Number(value), entry.prefixLength);
     return { ...entry, ip: toIp((address / masked) * masked, bits), prefixLength };

@@ -39,7 +39,7 @@ export function expandTemplate(text: string, host: NetworkInterfaceSource): Temp
   if (text.length > templateLengthMax)
     return { kind: "invalid", error: `template is longer than ${templateLengthMax} characters` };
   const all = allAddresses(host);
-  const unprintable = 'a list of interfaces is no address: end with | attr "address" or | join "address" " "';
+  const unprintable = 'a list of interfaces is not an address: end with | attr "address" or | join "address" " "';
   try {
     const functionNamed = (name: string) => functionOver(all, name);
     return { kind: "text", text: executeTemplate(text, { data: all, functionNamed, field, unprintable }) };

@@ -51,7 +51,7 @@ export const unsupportedIntentionFields: UnsupportedFields = {
   DestinationPartition: partition,
   SourcePeer: { rejectReason: "A source in a peer can be written only in a service-intentions entry" },
   SourceSamenessGroup: { rejectReason: "Sameness groups are a Consul Enterprise feature" },
-  JWT: { rejectReason: "A JWT can be demanded only in a service-intentions entry" },
+  JWT: { rejectReason: "A JWT can be required only in a service-intentions entry" },
 };
 
 export const unsupportedUpstreamFields: UnsupportedFields = {

@@ -32,7 +32,10 @@ server's RPC port (8300). A code is shown only once.`,
         >,
       list: async () => (await api.getJson(path)) as readonly ListedJoinCode[],
       revoke: (id) => api.delete(`${path}/${id}`),
-      remedies: { loopback: "For them, start it with -bind=ITS_ADDRESS.", unencrypted: "Start the agents with -encrypt." },
+      remedies: {
+        loopback: "To let them join, start it with -bind=ITS_ADDRESS.",
+        unencrypted: "Start the agents with -encrypt.",
+      },
     });
   },
 });

@@ -215,7 +215,7 @@ ${moveRules}`,
     const verified = await orFail("Error verifying snapshot", verifyArchive(context.crypto, archive));
     const { meta } = verified;
     if (meta.release === undefined)
-      throw new CommandError("This snapshot was saved by Consul. It lacks what was written since. Save a new one");
+      throw new CommandError("This snapshot was saved by Consul. It lacks the writes that were made since then. Save a new one");
     const settings = await loadServerSettings(call);
     const inventory = new SnapshotInventory();
     const restored = dryRunRestore(context.crypto, archive, verified, (row) => inventory.add(row));

@@ -71,7 +71,7 @@ async function checkName(context: CliContext, kind: string, name: string): Promi
 
 async function createFiles({ host }: CliContext, files: Readonly<Record<string, string>>): Promise<void> {
   for (const file of Object.keys(files))
-    if ((await host.stat(file)) !== undefined) throw new CommandError(`${file} exists. Choose another name or folder.`);
+    if ((await host.stat(file)) !== undefined) throw new CommandError(`${file} exists. Choose another name or directory.`);
 
   for (const [file, text] of Object.entries(files))
     await orFail("Error writing the plugin", host.createFile(file, utf8(text), 0o644));

@@ -95,5 +95,5 @@ function filled(values: readonly string[]): string[] {
 async function freeStem(context: CliContext, prefix: string): Promise<string> {
   for (let number = 0; number < numbersMax; number++)
     if ((await findExistingFile(context, `${prefix}-${number}`)) === undefined) return `${prefix}-${number}`;
-  throw new CommandError(`This folder has ${numbersMax} certificates named ${prefix}-N.pem. Move some away.`);
+  throw new CommandError(`This directory has ${numbersMax} certificates named ${prefix}-N.pem. Move some of them elsewhere.`);
 }

@@ -94,7 +94,8 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const servers = parseServers(call.args);
   const validity = validityOf(context, flags.days);
   const certificates = requireCertificatesPort(context);
-  if ((await context.host.stat(out)) !== undefined) throw new CommandError(`${out} already exists. Name a new folder with -out.`);
+  if ((await context.host.stat(out)) !== undefined)
+    throw new CommandError(`${out} already exists. Choose a new directory with -out.`);
 
   const authorityValidity = validityOf(context, Math.max(authorityDays, flags.days));
   const authority = await createAgentAuthority({ certificates, crypto: context.crypto }, authorityValidity);
@@ -109,7 +110,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
     ca_file: `${home}/ca.pem`,
   };
   const tokens = flags["no-acl"] ? undefined : { management: uuid(context.crypto), recovery: uuid(context.crypto) };
-  const makeFolder = (path: string) => orFail(`Error making ${path}`, context.host.makeDirectory(path));
+  const makeFolder = (path: string) => orFail(`Error creating ${path}`, context.host.makeDirectory(path));
   const fill = async (
     folder: string,
     fields: Pick<AgentCertificateFields, "role" | "dnsNames" | "ipAddresses">,
@@ -163,7 +164,7 @@ ACLs are off, so every account on these machines may read and change everything.
 `;
   const withAcls = `
 Without a token, a request can change nothing, and sees no keys, nodes or services.
-The management token may do everything. Give it to commands
+The management token has unrestricted access. Give it to commands
 on a server, and to the web UI at http://localhost:8500 there:
 
     export CONSUL_HTTP_TOKEN=SECRET    # the content of ${out}/${tokenFile}
@@ -182,7 +183,7 @@ While there is no leader, a server that has restarted accepts only the token in
 ${out}/${recoveryTokenFile}. Keep it for consul doctor, info and monitor in an outage.
 `;
   return `
-Copy the files of each server's folder into ${home} on that server. The agent's user must be
+Copy the files of each server's directory into ${home} on that server. The agent's user must be
 able to read them. Then start each server:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul

@@ -74,7 +74,7 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
       else reportMissingLeader(report, health);
       return;
     case "noQuorum":
-      report.critical("quorum", `The agent reaches too few servers. ${voters}`, gossipFix(health) ?? restartFix);
+      report.critical("quorum", `The agent cannot reach enough servers. ${voters}`, gossipFix(health) ?? restartFix);
       return;
     case "atRisk":
       report.critical("quorum", `The cluster cannot lose another server. ${voters}`, gossipFix(health) ?? serverFix(health));
@@ -107,7 +107,7 @@ function describeVoters(health: ClusterHealth): string {
   );
   const count = `${health.votersAlive} of ${health.voters} voters are alive, and the quorum is ${health.quorum}.`;
   const unnamed = health.servers.filter(({ isUnnamed }) => isUnnamed).map(({ Node }) => Node);
-  if (unnamed.length > 0) details.push(`Gossip knows no member with the Raft ID of ${formatNames(unnamed)}.`);
+  if (unnamed.length > 0) details.push(`No gossip member has the Raft ID of ${formatNames(unnamed)}.`);
   return [count, ...details].join(" ");
 }
 
@@ -117,10 +117,14 @@ function serversInState({ servers }: ClusterHealth, state: string): readonly str
 
 function reportMissingLeader(report: Report, health: ClusterHealth): void {
   if (health.voters === 0) {
-    report.critical("quorum", "The cluster has never had a leader.", "Start and join as many servers as -bootstrap-expect says.");
+    report.critical(
+      "quorum",
+      "The cluster has never had a leader.",
+      "Start and join the number of servers that -bootstrap-expect specifies.",
+    );
     return;
   }
-  const lookFurther = "Enough voters seem to run. Run consul doctor at each of them, and look in their logs for errors.";
+  const lookFurther = "Enough voters seem to be running. Run consul doctor on each of them, and check their logs for errors.";
   const fix = health.votersAlive < health.quorum ? restartFix : lookFurther;
   report.critical("quorum", `The cluster has no leader, so writes fail. ${describeVoters(health)}`, fix);
 }
@@ -129,7 +133,7 @@ function reportMissingLeader(report: Report, health: ClusterHealth): void {
 function gossipFix({ servers }: ClusterHealth): string | undefined {
   if (!servers.some((server) => server.state === "failed" && server.report?.Healthy)) return undefined;
 
-  const fix = "The leader reaches servers that seem failed here. Check this agent's gossip key, gossip port and log.";
+  const fix = "The leader can reach servers that this agent sees as failed. Check this agent's gossip key, gossip port and log.";
   const unhealthyAtLeader = servers.filter((server) => server.report?.Healthy === false).map(({ Node }) => Node);
   return unhealthyAtLeader.length === 0 ? fix : `${fix} Also start or repair ${formatNames(unhealthyAtLeader)}.`;
 }
@@ -184,7 +188,8 @@ async function ports(agent: AgentReader, report: Report): Promise<void> {
     (await isPortOpen(agent.context, address)) ? [] : [`the ${use} port ${formatAddress(address)} of ${name}`],
   );
   if (closed.flat().length === 0) return;
-  const fix = "Open these TCP ports to all agents, or correct -bind and -advertise. Outside of their network, give -skip=ports.";
+  const fix =
+    "Open these TCP ports to all agents, or correct -bind and -advertise. If you run this from outside their network, pass -skip=ports.";
   report.warning("ports", `This machine cannot connect to ${formatNames(closed.flat())}.`, fix);
 }
 
@@ -211,7 +216,7 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
     const behind = begun - (date + 1000);
     if (Math.max(ahead, behind) > skewMax) {
       const problem = `The clock of ${sanitizeText(name)} is ${ahead > 0 ? `${durationText(ahead)} ahead of` : `${durationText(behind)} behind`} this machine's.`;
-      report.warning("clock", problem, "Synchronize both with NTP. Tokens and certificates expire by the clock.");
+      report.warning("clock", problem, "Synchronize both with NTP. The expiry of tokens and certificates depends on the clock.");
     }
     return Number.isNaN(date) ? [name] : [];
   };
@@ -248,7 +253,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
   if (!self) return;
   const { TLS, VerifyIncomingRPC, ...older } = self.DebugConfig;
   const { VerifyOutgoing, VerifyIncoming } = TLS?.InternalRPC ?? older;
-  const fix = "Make certificates with consul tls init, and set verify_outgoing and, on servers, verify_incoming.";
+  const fix = "Create certificates with consul tls init, and set verify_outgoing and, on servers, verify_incoming.";
   if (!VerifyOutgoing) report.warning("tls", "TLS is off, so tokens and data cross the network unencrypted.", fix);
   else if (self.Config.Server && !VerifyIncoming && !VerifyIncomingRPC)
     report.warning("tls", "The server port accepts callers without a certificate.", fix);
@@ -257,7 +262,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
 async function gossip(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
   if (!self || self.Stats.serf_lan?.encrypted === "true") return;
-  const fix = "Make a key with consul keygen, and set it as encrypt on all agents.";
+  const fix = "Generate a key with consul keygen, and set it as encrypt on all agents.";
   report.warning("gossip", "Gossip is not encrypted, so anyone who reaches an agent can join.", fix);
 }
 
@@ -273,6 +278,6 @@ async function backup(agent: AgentReader, report: Report): Promise<void> {
   if (!schedule) return;
 
   if (!schedule.Enabled)
-    report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or give -skip=backup.");
+    report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or pass -skip=backup.");
   else if (schedule.LastSuccess === null) report.notes.push("The first scheduled snapshot is not saved yet.");
 }

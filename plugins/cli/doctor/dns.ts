@@ -31,7 +31,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   if (config === undefined) throw new Error("the DNS port is unknown without agent:read.");
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
   const query = /^[\w-]+$/.test(name) ? encodeDnsQuery(`${name}.service.${domain}`, dnsRecordTypes.SRV) : undefined;
-  if (query === undefined) throw new Error("the name of the service is no valid DNS label.");
+  if (query === undefined) throw new Error("the name of the service is not a valid DNS label.");
   const to = dnsAddress(agent, config.DNSAddrs ?? []);
   const isReply = (reply: Bytes): boolean => reply.length >= headerBytes;
   const reply = await exchangeOverTcp(agent.context, { to, query, timeout, isReply }).catch((error: unknown) => {

@@ -138,8 +138,8 @@ export class AgentReader {
     if (outageError !== undefined && report.explainsOutage) {
       report.unchecked.push(`All that needs ${formatNames([...this.#outageFailures.keys()])}, because of the outage.`);
     } else if (outageError !== undefined) {
-      const fix = "Make sure that the servers run, and run consul doctor at one of them. This agent's log has details.";
-      report.critical("api", `The agent reaches no leader, so some checks were not made: ${sanitizeLongText(outageError)}`, fix);
+      const fix = "Make sure that the servers are running, and run consul doctor at one of them. This agent's log has details.";
+      report.critical("api", `The agent reaches no leader, so some checks were skipped: ${sanitizeLongText(outageError)}`, fix);
     }
 
     const [denial] = this.#denials.values();
@@ -153,7 +153,7 @@ export class AgentReader {
     }
 
     for (const [path, error] of this.#otherFailures) {
-      const fix = "The checks that need it were not made. Fix the other problems, and see the agent's log: consul monitor";
+      const fix = "The checks that need it were skipped. Fix the other problems, and see the agent's log: consul monitor";
       report.warning("api", `Cannot read ${sanitizeText(path)}: ${sanitizeText(error)}`, fix);
     }
   }
@@ -190,4 +190,4 @@ export class AgentReader {
 }
 
 export const tokenRequiredHint =
-  "The checks that need it were not made. Give a token that reads all agents, nodes and services, and operator data.";
+  "The checks that need it were skipped. Use a token that can read all agents, nodes and services, and operator data.";

@@ -35,7 +35,7 @@ const ownersAtOnceMax = 16;
 const checksComparedMax = 4;
 
 const syncFix =
-  "Give the service a token with service:write, and its agent one with node:write. That agent's log has the error: consul monitor";
+  "Give the service a token with service:write, and give its agent a token with node:write. That agent's log has the error: consul monitor";
 
 export async function diagnoseService(agent: AgentReader, report: Report, name: string): Promise<void> {
   const path = `/v1/health/service/${name}`;
@@ -108,7 +108,8 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
   const passing = registered.filter(({ Passing }) => Passing).length;
   if (state === "ok") return;
   const problem = `${sanitizeText(name)} ${stateTexts[state]}: ${passing} of ${rows.length} instances pass all checks.`;
-  const fix = "Fix the checks above or of sidecars, or wait for their first run. End maintenance with consul maint -disable.";
+  const fix =
+    "Fix the checks above or those of the sidecars, or wait for their first run. Turn off maintenance with consul maint -disable.";
   const isServing = state !== "down" && (states.includes("ok") || states.includes("warn"));
   report[isServing ? "warning" : "critical"]("service", problem, fix);
 }

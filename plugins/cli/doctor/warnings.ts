@@ -35,7 +35,8 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
     } as const;
     report.agentWarning(finding, { canCauseOutage: canCauseOutage(warning) });
     const hidden = warning.Consequences.map(sanitizeText).join(", ");
-    if (hidden !== "") report.notes.push(`${finding.Check} probably also causes ${hidden}. Run this again after the repair.`);
+    if (hidden !== "")
+      report.notes.push(`${finding.Check} probably also causes ${hidden}. Run this command again after you have fixed it.`);
   }
 }
 

@@ -46,11 +46,11 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   };
   const sections = pluginConfigKeys((await context.builtInPlugins?.()) ?? []);
   const config = await orFail(
-    "Proconsul refuses this configuration. Correct it, or add what the agent gets as flags with -data-dir and -hcl",
+    "Proconsul refuses this configuration. Correct it. If the agent gets some settings as flags, pass them here with -data-dir and -hcl",
     loadConfig({ ...sources, sections, defaultsFor }, context.host),
   );
   if (!config.server) throw new CommandError("This is the configuration of a client agent, which needs no preparation");
-  if (config.dataDir === undefined) throw new CommandError("The configuration has no data_dir. Give it with -data-dir");
+  if (config.dataDir === undefined) throw new CommandError("The configuration has no data_dir. Pass it with -data-dir");
   const address = formatAddress({ host: config.advertiseAddr, port: config.ports.server });
   return { dataDir: config.dataDir, config, keys, ...(hasAddress() && { address }) };
 }
@@ -58,7 +58,7 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
 /** Throws if `program` would not start with the configuration. Prints what else may matter. */
 export function requireAcceptedSettings(context: CliContext, { config, keys }: ServerSettings, program: ConsulOrProconsul): void {
   if (config === undefined) {
-    printError(context, `Not checked: whether ${program} accepts the server's settings. Give -config-dir for that`);
+    printError(context, `Not checked: whether ${program} accepts the server's settings. Pass -config-dir to check this`);
     return;
   }
   if (program === "Proconsul") {

@@ -48,7 +48,7 @@ export async function checkIdentity(
       `The snapshot is of the datacenter ${datacenter}, and the log in ${path} is of ${log.datacenter}. Use a snapshot of this cluster`,
     );
   else if (config === undefined)
-    notChecked(`whether the server starts in the datacenter ${datacenter}. Give -config-dir for that`);
+    notChecked(`whether the server starts in the datacenter ${datacenter}. Pass -config-dir to check this`);
   else if (config.datacenter !== datacenter)
     reasons.push(
       `The snapshot is of the datacenter ${datacenter}, and the configuration is of ${config.datacenter}. If the agent gets it as a flag, give datacenter with -hcl`,

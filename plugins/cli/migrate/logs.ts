@@ -152,7 +152,7 @@ async function* walEntries({ host }: Disk, { folder, after }: LogQuery): AsyncGe
     const [, first, id] = /^(\d{20})-([0-9a-f]{16})\.wal$/.exec(name) ?? [];
     return id === undefined ? [] : [{ name, id, first: Number(first) }];
   });
-  if (segments.length === 0) throw new Error("the folder wal has no segment");
+  if (segments.length === 0) throw new Error("the wal directory has no segment");
   for (const { name, id } of segments) {
     const end = Math.min(...segments.filter((other) => other.id > id).map(({ first }) => first));
     if (end <= after + 1) continue;

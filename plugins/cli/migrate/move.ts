@@ -88,7 +88,7 @@ export function savedAt({ id }: ArchiveMeta): number {
 }
 
 function outdated(what: string): string {
-  return `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To give up the later writes instead, use -force`;
+  return `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To discard the later writes instead, use -force`;
 }
 
 /** Makes every check, so that -force shows all that it ignores. */
@@ -170,7 +170,7 @@ async function checkMissedMove({ path, host, context }: DataDirectory, { to, sna
   const hasGivenUp = (await listDirectory(host, path)).includes(undoneLogName(otherProgram(to)));
   const savedBy: ConsulOrProconsul = snapshot.meta.release === undefined ? "Consul" : "Proconsul";
   if (savedBy === to || hasGivenUp || log === undefined || termAfterMove(log.last) > snapshot.meta.term)
-    return `${path}/raft holds a log of ${to} already, which may be newer than the snapshot. To begin the move again, run "consul migrate undo" first. To give up that log, use -force`;
+    return `${path}/raft holds a log of ${to} already, which may be newer than the snapshot. To begin the move again, run "consul migrate undo" first. To discard that log, use -force`;
   printLine(context, `Checked ${path}/raft: this log of ${to} ends before the cluster moved to ${savedBy}`);
   return undefined;
 }
@@ -180,7 +180,7 @@ async function checkSpace({ path, files, context }: DataDirectory, { snapshot, d
   const free = await files.freeBytes(path);
   if (free === undefined) printError(context, "Not checked: the free space of the disk, which cannot be measured here");
   if (free === undefined || free >= needed) return undefined;
-  return `The disk of ${path} has ${Math.floor(free / mebibyte)} MiB of free space, and the move needs ${Math.ceil(needed / mebibyte)} MiB. Make room`;
+  return `The disk of ${path} has ${Math.floor(free / mebibyte)} MiB of free space, and the move needs ${Math.ceil(needed / mebibyte)} MiB. Free some space`;
 }
 
 /**

@@ -39,14 +39,18 @@ export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leader
     const { isLeader, peers, lastLogTerm, commitIndex, isApplied } = await raftStatus(api);
     if (isLeader && peers < led.peers)
       throw new CommandError(
-        "A server has left the cluster or was removed. Let it join again, begin again, and stop all other servers at once with SIGKILL",
+        "A server has left the cluster or was removed. Let it rejoin, run this command again, and stop all other servers at once with SIGKILL",
       );
     if (lastLogTerm > led.term)
-      throw new CommandError("There was an election meanwhile. Start any server that you have stopped, and begin again");
+      throw new CommandError(
+        "There was an election in the meantime. Start any server that you have stopped, and run this command again",
+      );
     if (!isLeader && isApplied) return { term: led.term, index: commitIndex };
     await pause(clock, pollInterval);
   }
-  throw new CommandError(`The server still leads after ${stepDownTimeout / 60_000} minutes. Begin again, and stop the others`);
+  throw new CommandError(
+    `The server still leads after ${stepDownTimeout / 60_000} minutes. Run this command again, and stop the other servers`,
+  );
 }
 
 async function raftStatus(api: Api) {

@@ -46,7 +46,7 @@ export async function undoMove(context: CliContext, options: DirectoryOptions): 
   const to = await orFail(readFailed, findDirection(directory));
   if (to === undefined) {
     const owner = await orFail(readFailed, detectLogOwner(directory, `${path}/raft`));
-    return `${path} has no move to give up. It holds ${owner === undefined ? "no log" : `a log of ${owner}`}`;
+    return `${path} has no move to undo. It holds ${owner === undefined ? "no log" : `a log of ${owner}`}`;
   }
   const from = otherProgram(to);
   requireAcceptedSettings(context, options.settings, from);
@@ -80,7 +80,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
     if (record?.to === to && owner !== from) reasons.push(await checkNewLog(directory, record, owner));
     else if (owner !== undefined)
       reasons.push(
-        `${owner} was started on ${path} during the move, and began another log in raft. To give up that log and its writes, use -force`,
+        `${owner} was started on ${path} during the move, and began another log in raft. To discard that log and its writes, use -force`,
       );
   }
   const plan = new Plan(directory, names);
@@ -111,7 +111,7 @@ async function checkNewLog(directory: DataDirectory, { to, index, start }: MoveR
       (error: unknown) => `a log that cannot be read (${messageOf(error)})`,
     ));
   if (found !== undefined)
-    return `Giving up the move could lose acknowledged writes: ${folder} has ${found}. Start ${to} again, and move the cluster with ${moveCommands(from)}. To lose the writes instead, use -force`;
+    return `Undoing the move could lose acknowledged writes: ${folder} has ${found}. Start ${to} again, and move the cluster with ${moveCommands(from)}. To lose the writes instead, use -force`;
   printLine(directory.context, `Checked ${folder}: it has no write of a user`);
   return undefined;
 }

@@ -32,6 +32,6 @@ describe("TLS config keys", () => {
   it("loadConfig raises tls_min_version tls10 to TLS 1.2 with a warning", async () => {
     const { tls, warnings } = await load('tls_min_version = "tls10"');
     assert.equal(tls.https.versionMin, "TLSv1.2");
-    assert.deepEqual(warnings, ["tls_min_version: this agent speaks nothing older than TLS 1.2 (RFC 8996)"]);
+    assert.deepEqual(warnings, ["tls_min_version: this agent does not support versions older than TLS 1.2 (RFC 8996)"]);
   });
 });
