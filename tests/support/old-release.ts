@@ -4,8 +4,8 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type RunningAgent, root, temporaryFolder } from "./program.ts";
 
-/** The last release: 1.0.0-rc.1. */
-const oldCommit = "49a164a0936845430d0490bd9ab1fc1959a38f39";
+/** The last release: 1.0.0-rc.2. */
+const oldCommit = "aedc6be6cfc6b845bbb22092f57442d6059abccb";
 
 /** Added to the old version, because both builds have the same one until the next release. */
 const buildMetadata = `+${oldCommit.slice(0, 8)}`;
@@ -27,13 +27,8 @@ export function buildOldRelease(): string {
   execFileSync("tar", ["-xf", archive], { cwd });
   for (const shared of ["node_modules", ".toolchain"]) symlinkSync(join(root, shared), join(cwd, shared));
   replaceInFile(join(cwd, "core/version.ts"), /proconsulVersion = "[^"]+/, `$&${buildMetadata}`);
-  // Terser is no longer installed. It only shrank the JavaScript client, which no agent loads.
-  replaceInFile(join(cwd, "scripts/build.mjs"), /import .* from "terser"/, "const minify = (code) => ({ code })");
-  execFileSync(process.execPath, ["scripts/build.mjs"], { cwd });
-  // Without these files, scripts/consul would install its own packages into the shared folders.
-  for (const runtime of ["node", "bun", "deno"]) writeFileSync(join(cwd, `dist/.built-${runtime}`), "");
-  // That installation would also create the link through which the script starts Bun.
-  replaceInFile(join(cwd, "scripts/consul"), /exec "\S+\/bun\/consul"/, 'exec "$program"');
+  // Outside a git repository, scripts/consul uses this build as it is, and installs nothing.
+  execFileSync(process.execPath, ["scripts/build/build.mjs"], { cwd });
   return join(cwd, "scripts/consul");
 }
 

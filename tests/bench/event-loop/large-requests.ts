@@ -184,7 +184,10 @@ const workloads: readonly Workload[] = [
 ];
 let session = "";
 
-/** Runs each workload at an agent that is started with `args`. Later ones use the data of earlier ones. */
+/**
+ * Runs each workload at an agent that is started with `args`. Later ones use the data of earlier
+ * ones.
+ */
 export async function* measureLargeRequests(args: readonly string[], rounds: number): AsyncGenerator<Measurement> {
   const meter = await TurnMeter.create();
   const agent = await RunningAgent.start({ args: [...args, "-node=n1", "-log-level=warn"], env: meter.env, ready: /./ });
