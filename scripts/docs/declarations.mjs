@@ -110,7 +110,7 @@ function withoutUnstableMembers(node) {
   return kept + text.slice(from, node.end);
 }
 
-const isPublic = (member) =>
+export const isPublic = (member) =>
   !isUnstable(member) &&
   !(member.name !== undefined && ts.isPrivateIdentifier(member.name)) &&
   !(ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Private);

@@ -7,6 +7,7 @@ import { run as runProgram } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { plantedWideComment, wideProse } from "./comments.mjs";
+import { undocumentedMembers, writeExamples } from "./docstrings.mjs";
 import { read, sources } from "./sources.mjs";
 import { missingNames, missingPaths, plantedDiagram, plantedMissingName, plantedMissingPath, wrongLayers } from "./structure.mjs";
 import { importsByPath, plantedPath } from "./text.mjs";
@@ -56,6 +57,10 @@ export const gates = {
   },
   library: {
     "the pages on the library are current": () => staleReference("library"),
+  },
+  docstrings: {
+    "every export and public member has a docstring": undocumentedMembers,
+    "every @example compiles": () => checkTypes(writeExamples(program())),
   },
   api: {
     "the interface for plugins is small, documented, and equal to its list": () => staleReference("api"),
