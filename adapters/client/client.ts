@@ -29,7 +29,11 @@ export type { CallOptions, ReadOptions, RequestOptions, WatchOptions } from "./t
 export type { Watch } from "./watch.ts";
 export type { Client, ClientOptions };
 
-/** Makes a client from options or from an address. Sends nothing yet. */
+/**
+ * Creates a client from options or from an address. It sends no request until it is used.
+ *
+ * @throws {ConsulError} `"invalid"` if an option or a `CONSUL_*` variable is invalid.
+ */
 export function createClient(options: ClientOptions | string = {}): Client {
   return createClientParts(parseClientOptions(clientRules, options)).client;
 }

@@ -18,28 +18,71 @@ import {
 } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
-/** Calls reject with a `ConsulError`, or with the reason of their `signal`. */
+/**
+ * A client of Consul's HTTP API.
+ *
+ * Every call can fail with a `ConsulError`: `"invalid"` for a wrong argument, `"refused"` if the
+ * agent rejects the request, and `"unavailable"` if no agent answers in time or the status is 429
+ * or 5xx. An aborted call rejects with the reason of its `signal`.
+ */
 export interface Client {
+  /** The key-value store. */
   readonly kv: Kv;
+  /** The health checks in the catalog. */
   readonly health: Health;
-  /** Names a service. Sends nothing yet. */
+  /**
+   * Returns a handle for finding the healthy instances of a service. It sends no request yet.
+   *
+   * @throws {ConsulError} `"invalid"` if the name is empty or an option is invalid.
+   * @example
+   * const { host } = await consul.service("db", { tags: ["primary"] }).pick();
+   */
   service(name: string, options?: ServiceOptions): Service;
   /**
-   * Waits for the lock, runs `work`, and releases the lock when `work` has settled. Rejects with
-   * "lock-lost" if the lock was lost meanwhile, whatever `work` returned.
+   * Waits for the lock on `key`, runs `work`, and releases the lock when `work` has settled.
+   *
+   * @returns The result of `work`.
+   * @throws {ConsulError} `"lock-lost"` if the lock was lost meanwhile, whatever `work` returned.
+   *   `"contended"` if `options.wait` has passed, `"closed"` if the client is closed, and
+   *   `"invalid"` if the key holds data that the lock would erase.
+   * @example
+   * await consul.lock("jobs/report/.lock", async (signal) => {
+   *   await fetch("https://example.com/report", { method: "POST", signal });
+   * });
    */
   lock<Result>(key: string, work: Work<Result>, options?: LockOptions): Promise<Result>;
-  /** Registers an instance, reports its health, and registers it again if its agent forgets it. */
+  /**
+   * Registers an instance, reports its health, and registers it again if its agent forgets it.
+   *
+   * @throws {ConsulError} `"closed"` while the client is shutting down.
+   * @example
+   * const registration = await consul.register({ name: "web", port: 8080 });
+   * await registration.deregister();
+   */
   register(options: RegistrationOptions): Promise<Registration>;
-  /** Follows the JSON of any path that has blocking queries, such as "/v1/catalog/nodes". */
+  /**
+   * Yields the JSON of any path that supports blocking queries, now and whenever it changes.
+   *
+   * @throws {ConsulError} `"invalid"`, during the iteration, if the path has no blocking queries.
+   * @example
+   * for await (const nodes of consul.watch("/v1/catalog/nodes")) console.log(nodes);
+   */
   watch<Body = unknown>(path: string, options?: WatchOptions): Watch<Body>;
-  /** Calls any path that answers with JSON or with nothing. */
+  /**
+   * Calls any path of the HTTP API.
+   *
+   * @returns The parsed JSON of the response, or `undefined` if its body is empty.
+   * @example
+   * const leader = await consul.request<string>("/v1/status/leader");
+   */
   request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
   /**
-   * The graceful shutdown: deregisters, drains servers, releases locks and ends watches. Failures
-   * go to `onError`. Afterwards, `lock` rejects with "closed"; other calls still work.
+   * Shuts down gracefully: deregisters instances, drains servers, releases locks and ends watches.
+   * It does not reject; failures go to `onError`. Afterwards, `lock` rejects with `"closed"`, and
+   * other calls still work.
    */
   close(): Promise<void>;
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

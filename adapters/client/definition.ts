@@ -28,27 +28,39 @@ const deregisterAfterDefault = 60_000;
 /** Tells apart processes that share a port. Their PIDs can be equal, in containers. */
 export const processTag: string = Math.random().toString(36).slice(2, 8);
 
+/** The instance that `register` registers. */
 export interface RegistrationOptions {
+  /** The name of the service. */
   readonly name: string;
   /** Unique on its agent. Default: name, address, port and a random tag of the process. */
   readonly id?: string;
-  /** Default: that of the client's first agent. The instance then never moves to another agent. */
+  /**
+   * The address at which callers reach the instance. Default: that of the client's first agent. The
+   * instance then never moves to another agent.
+   */
   readonly address?: string;
-  /** A number, or its digits. */
+  /** The port, as a number or a string of digits. Default: none. */
   readonly port?: number | string;
+  /** Labels by which callers can select instances. Default: none. */
   readonly tags?: readonly string[];
+  /** Key-value pairs that callers can read and filter by. Default: none. */
   readonly meta?: Readonly<Record<string, string>>;
   /** The instance's share of the calls in each state. Default: 1. */
   readonly weights?: { readonly passing?: number; readonly warning?: number };
   /** The instance becomes critical when its process is silent for this long. Default: 15 s. */
   readonly ttl?: Duration;
   /**
-   * A definition, or a function that is called three times per `ttl`. The instance is critical
-   * while that throws, or returns an Error, a failed Response, or a falsy value but undefined.
+   * A check definition, or a function that is called three times per `ttl`. The function can return
+   * "warning" or "critical". The instance is also critical if the function throws, or returns an
+   * Error, a failed Response, or a falsy value other than undefined.
    */
   readonly check?: CheckOptions | (() => unknown);
+  /** Further check definitions. Default: none. */
   readonly checks?: readonly CheckOptions[];
-  /** A duration, or "never". Default: "1m", to which agents also raise a shorter time. */
+  /**
+   * The agent removes the instance after it has been critical for this long, or "never". Default:
+   * "1m", which is also the minimum that agents apply.
+   */
   readonly deregisterCriticalServiceAfter?: Duration;
   /** Deregisters the instance when it is aborted. A failure of that goes to `onError`. */
   readonly signal?: AbortSignal;
@@ -57,30 +69,50 @@ export interface RegistrationOptions {
 /** A check as in a file: `ttl`, or `interval` and one of `http`, `tcp`, `grpc` and `type`. */
 export type CheckOptions = InBothCases<CheckFields>;
 
+/** The fields of a check definition. */
 interface CheckFields {
+  /** Unique on its agent. Default: the agent derives it from the instance's ID. */
   readonly id?: string;
+  /** A name for people. Default: the agent derives it from the service's name. */
   readonly name?: string;
+  /** A description for people. */
   readonly notes?: string;
   /** The status before the first result. Default: "critical". */
   readonly status?: string;
+  /** A URL to request. A status of 2xx passes, 429 is a warning, and all else is critical. */
   readonly http?: string;
+  /** The method of an HTTP check. Default: "GET". */
   readonly method?: string;
+  /** The request headers of an HTTP check. */
   readonly header?: Readonly<Record<string, readonly string[]>>;
+  /** The request body of an HTTP check. */
   readonly body?: string;
+  /** The "host:port" that must accept a TCP connection. */
   readonly tcp?: string;
+  /** The "host:port" or "host:port/service" to ask with gRPC's health protocol. */
   readonly grpc?: string;
+  /** Uses TLS for a gRPC check. Default: false. */
   readonly grpcUseTls?: boolean;
+  /** Accepts any certificate in an HTTPS or gRPC check. Default: false. */
   readonly tlsSkipVerify?: boolean;
   /** A check type that a plugin of the agent provides, such as "redis". */
   readonly type?: string;
   /** The settings of that type. They are sent as JSON, and the agent validates them. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** The client updates the first such check that has no `id`. The program updates the others. */
+  /**
+   * The check becomes critical if it gets no update for this long. The client updates the first TTL
+   * check that has no `id`. The program must update the others.
+   */
   readonly ttl?: Duration;
+  /** The time between two runs. Every check needs it, except for a TTL check. */
   readonly interval?: Duration;
+  /** The time limit of one run. Default: 10 s for HTTP, TCP and gRPC. */
   readonly timeout?: Duration;
+  /** The number of successes in a row after which the check passes. Default: one is enough. */
   readonly successBeforePassing?: number;
+  /** The number of failures in a row after which the check is critical. Default: one is enough. */
   readonly failuresBeforeCritical?: number;
+  /** The agent removes the instance after this check has been critical for this long. */
   readonly deregisterCriticalServiceAfter?: Duration;
 }
 

@@ -4,7 +4,9 @@ import { type Rule, rule } from "../../core/values/rules.ts";
 /** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is "invalid". */
 export type Value = string | Uint8Array | number | boolean | object | null;
 
+/** A key and its value. */
 export interface Entry {
+  /** The full key, including the prefix of a listing. */
   readonly key: string;
   /** The value, read as UTF-8. */
   readonly text: string;
@@ -13,12 +15,17 @@ export interface Entry {
    * an entry writes it as a string.
    */
   readonly flags: bigint;
-  /** The index of the last change. `cas` takes it. */
+  /** The index of the last change. Pass it as `cas` for a conditional write. */
   readonly index: number;
   /** The session that holds the key as a lock. */
   readonly session: string | undefined;
+  /** Returns a copy of the value's bytes. */
   bytes(): Uint8Array;
-  /** Parses the value. Throws a SyntaxError if it is not JSON. */
+  /**
+   * Parses the value as JSON. `Shape` is not checked.
+   *
+   * @throws {SyntaxError} If the value is not JSON.
+   */
   json<Shape = unknown>(): Shape;
 }
 

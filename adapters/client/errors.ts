@@ -2,7 +2,9 @@ const brand = Symbol.for("proconsul.ConsulError");
 
 /** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {
+  /** Always "ConsulError". */
   override readonly name = "ConsulError";
+  /** The kind of failure. Compare this, and not the message. */
   declare readonly code:
     | "unavailable"
     | "refused"
@@ -15,6 +17,7 @@ export class ConsulError extends Error {
   /** The HTTP status, if an agent answered. */
   declare readonly status?: number;
 
+  /** Creates an error, for example for a test double of the client. */
   constructor(code: ConsulError["code"], message: string, details?: { readonly status?: number; readonly cause?: unknown }) {
     super(message);
     Object.assign(this, { code }, details);

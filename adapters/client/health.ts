@@ -8,12 +8,15 @@ import { type Watch, watch } from "./watch.ts";
 export interface HealthCheck {
   /** Unique within its node. */
   readonly id: string;
+  /** The check's name for people. */
   readonly name: string;
+  /** The name of the node that the check belongs to. */
   readonly node: string;
   /** The name of the service. Undefined for a check of the whole node. */
   readonly service: string | undefined;
   /** The `id` of the instance. Undefined for a check of the whole node. */
   readonly serviceId: string | undefined;
+  /** The check's last result. */
   readonly status: "passing" | "warning" | "critical";
   /** What the check reported. While the status stays the same, it may be some minutes old. */
   readonly output: string;
@@ -25,7 +28,9 @@ export interface HealthCheck {
 export interface HealthOptions extends ReadOptions {
   /** The checks of this service's instances, and the node checks that they depend on. */
   readonly service?: string;
+  /** Only the checks of this node. Default: all nodes. */
   readonly node?: string;
+  /** Only the checks with this status. Default: any status. */
   readonly status?: HealthCheck["status"];
 }
 

@@ -11,6 +11,7 @@ import { type Watch, watch } from "./watch.ts";
 
 const updateAttemptsMax = 16;
 
+/** The options that `kv.put` and `kv.delete` share. */
 export interface WriteOptions extends CallOptions {
   /** Writes only if the entry still has this `index`. 0 stands for a key that does not exist. */
   readonly cas?: number;
@@ -22,7 +23,9 @@ export interface PutOptions extends WriteOptions {
   readonly flags?: number | bigint;
 }
 
+/** The options of `kv.delete`. */
 export interface DeleteOptions extends WriteOptions {
+  /** Deletes all keys that begin with the given key. Default: false. */
   readonly recurse?: boolean;
 }
 
@@ -31,13 +34,42 @@ const writeRules: Rules<WriteOptions> = { ...callRules, cas: defined(integer()) 
 const putRules: Rules<PutOptions> = { ...writeRules, flags: flagsRule };
 const deleteRules: Rules<DeleteOptions> = { ...writeRules, recurse: boolean };
 
+/** The key-value store. `Client` describes the errors that all calls share. */
 export interface Kv {
+  /**
+   * Reads one key.
+   *
+   * @returns The entry, or `undefined` if the key does not exist.
+   * @example
+   * const entry = await consul.kv.get("config/web");
+   * const config = entry?.json<{ replicas: number }>();
+   */
   get(key: string, options?: ReadOptions): Promise<Entry | undefined>;
-  /** The entries whose keys begin with `prefix`, ordered by key. */
+  /**
+   * Reads the entries whose keys begin with `prefix`, ordered by key. An empty prefix reads all.
+   *
+   * @example
+   * for (const { key, text } of await consul.kv.list("config/")) console.log(key, text);
+   */
   list(prefix: string, options?: ReadOptions): Promise<Entry[]>;
-  /** Resolves with false if `cas` did not match. */
+  /**
+   * Creates or replaces a key.
+   *
+   * @returns False if `options.cas` did not match, and nothing was written.
+   * @throws {ConsulError} `"refused"` if the value is too large, or the write is denied. After
+   *   `"unavailable"`, the write may or may not have taken effect.
+   * @example
+   * await consul.kv.put("config/web", { replicas: 3 });
+   * const isFirst = await consul.kv.put("owner", "ann", { cas: 0 });
+   */
   put(key: string, value: Value, options?: PutOptions): Promise<boolean>;
-  /** With `recurse`, deletes all keys that begin with `key`. False if `cas` did not match. */
+  /**
+   * Deletes a key, or with `options.recurse` all keys that begin with it.
+   *
+   * @returns False if `options.cas` did not match, and nothing was deleted.
+   * @example
+   * await consul.kv.delete("cache/", { recurse: true });
+   */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
   /**
    * Updates the value of a key atomically with check-and-set, and keeps its flags.
@@ -67,9 +99,14 @@ export interface Kv {
    * if (!result.ok) console.log(result.errors);
    */
   transaction(operations: readonly KvOperation[], options?: CallOptions): Promise<TransactionResult>;
-  /** Follows `get`. */
+  /**
+   * Yields the result of `get` now, and again whenever it changes.
+   *
+   * @example
+   * for await (const entry of consul.kv.watch("config/web")) console.log(entry?.text);
+   */
   watch(key: string, options?: ReadOptions): Watch<Entry | undefined>;
-  /** Follows `list`. */
+  /** Yields the result of `list` now, and again whenever it changes. */
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 

@@ -22,15 +22,25 @@ import { abortAfter, linkedAbortController, pause } from "./waiting.ts";
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
 
-/** `signal` aborts when the work must stop. `fence` is greater for each later holder of the key. */
+/**
+ * The function that runs while a lock is held. `signal` aborts when it must stop. `fence` is a
+ * fencing token: it is greater for each later holder of the key.
+ */
 export type Work<Result> = (signal: AbortSignal, fence: number) => Result | Promise<Result>;
 
+/** The options of `lock`. */
 export interface LockOptions {
   /** Ends the waiting, or aborts the work's signal. The lock is held until the work has settled. */
   readonly signal?: AbortSignal;
-  /** Rejects with "contended" after waiting this long for another holder. 0 tries once. */
+  /**
+   * Rejects with "contended" after waiting this long for another holder. 0 tries once. Default: no
+   * limit.
+   */
   readonly wait?: Duration;
-  /** From the servers' `session_ttl_min` (10 s) to 60 s. Default: 15 s. */
+  /**
+   * The TTL of the lock's session, from the servers' `session_ttl_min` (10 s) to 60 s. Default: 15
+   * s.
+   */
   readonly ttl?: Duration;
   /** The value of the key while the lock is held, such as the address of the holder. */
   readonly value?: Value;

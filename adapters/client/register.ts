@@ -23,10 +23,17 @@ const reportsPerTtl = 3;
 /** The share of the TTL for which a heartbeat reads the owner, so that its update is in time. */
 const ownerReadShare = 0.25;
 
+/** A registered instance, whose health the client keeps reporting. */
 export interface Registration {
+  /** The ID of the instance on its agent. */
   readonly id: string;
-  /** Stops reporting, and removes the instance. After a failure, a second call tries again. */
+  /**
+   * Stops reporting, and removes the instance.
+   *
+   * @throws {ConsulError} `"unavailable"` or `"refused"`. A second call then tries again.
+   */
   deregister(): Promise<void>;
+  /** Calls `deregister`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 

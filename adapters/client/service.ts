@@ -5,10 +5,11 @@ import { ConsulError } from "./errors.ts";
 import { pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
 import { type Watch, watch } from "./watch.ts";
 
+/** Selects and orders the instances of a service. By default, all healthy ones count. */
 export interface ServiceOptions {
-  /** An instance must have all of them. */
+  /** Only the instances that have all of these tags. */
   readonly tags?: readonly string[];
-  /** An expression of Consul's: `Service.Meta.version == "2"`. */
+  /** Only the instances that match a filter expression, such as `Service.Meta.version == "2"`. */
   readonly filter?: string;
   /** Sorts by the distance from this node. "_agent" is the agent that is asked. */
   readonly near?: string;
@@ -16,25 +17,47 @@ export interface ServiceOptions {
 
 const serviceRules: Rules<ServiceOptions> = { tags: listOf(string), filter: string, near: string };
 
+/** A healthy instance of a service. */
 export interface Instance {
+  /** Unique within its node. */
   readonly id: string;
+  /** The name of the node on which the instance is registered. */
   readonly node: string;
   /** The address of the service, or else that of its node. */
   readonly address: string;
+  /** The registered port, or 0 if there is none. */
   readonly port: number;
   /** Address and port as a URL has them: "10.0.0.1:80", "[::1]:80". */
   readonly host: string;
+  /** The tags of the registration. */
   readonly tags: readonly string[];
+  /** The metadata of the registration. */
   readonly meta: Readonly<Record<string, string>>;
+  /** The instance's relative share of the calls while it is passing. Default: 1. */
   readonly weight: number;
 }
 
+/** Finds the healthy instances of one service. */
 export interface Service {
-  /** The instances whose checks all pass. */
+  /**
+   * Lists the instances whose checks all pass. The list is empty for an unknown service.
+   *
+   * @example
+   * for (const { host } of await consul.service("web").healthy()) console.log(host);
+   */
   healthy(options?: ReadOptions): Promise<Instance[]>;
-  /** Draws a healthy instance, in proportion to the weights. Rejects with "no-instance". */
+  /**
+   * Picks a healthy instance at random, in proportion to the weights. Each call asks the agent.
+   *
+   * @throws {ConsulError} `"no-instance"` if there is no healthy instance.
+   */
   pick(options?: ReadOptions): Promise<Instance>;
-  /** Follows `healthy`. */
+  /**
+   * Yields the result of `healthy` now, and again whenever it changes.
+   *
+   * @example
+   * for await (const instances of consul.service("web").watch()) console.log(instances.length);
+   */
   watch(options?: ReadOptions): Watch<Instance[]>;
 }
 

@@ -33,9 +33,11 @@ export type TransactionResult =
 
 /** An operation that caused a rollback. */
 export interface FailedOperation {
-  /** Its position in the transaction, from 0. */
+  /** The position of the operation in the transaction, counted from 0. */
   readonly position: number;
+  /** The verb of the operation. */
   readonly verb: KvOperation["verb"];
+  /** The key of the operation. */
   readonly key: string;
   /** The server's reason, such as `key "a" exists`. */
   readonly message: string;

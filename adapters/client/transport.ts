@@ -27,25 +27,42 @@ const timeoutDefault = 10_000;
 /** An error quotes this many characters of an answer. */
 const quoteMax = 200;
 
+/** The options of `createClient`. A duration is in milliseconds, or a text such as "10s". */
 export interface ClientOptions {
   /**
    * An agent, or several of one datacenter: "10.0.0.1:8500", "https://example.com/consul",
-   * "unix:///run/consul.sock". Without it, the variables CONSUL_HTTP_* apply, as for a command.
+   * "unix:///run/consul.sock". Default: CONSUL_HTTP_ADDR, or else "127.0.0.1:8500". The variables
+   * CONSUL_HTTP_* apply only without this option.
    */
   readonly address?: string | readonly string[] | undefined;
-  /** A function is asked before each request, so that a token can be replaced. */
+  /**
+   * The ACL token. A function is called before each request, so that the token can be replaced.
+   * Default: that of CONSUL_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN, unless `address` is given.
+   */
   readonly token?: string | (() => string | Promise<string>) | undefined;
-  /** Sends the requests to agents, for example the `fetch` of an embedded agent. */
+  /**
+   * Sends the requests to agents, for example the `fetch` of an embedded agent. Default: the
+   * client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
+   */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
-  /** The time that one agent has for one answer. Default: 10 s. */
+  /** The time limit of one request to one agent. Default: 10 s. */
   readonly timeout?: Duration;
-  /** Hears the failures that watches, locks and registrations outlive. Default: `console.warn`. */
+  /**
+   * Receives the errors of background work, such as a watch that retries or a failed heartbeat.
+   * Default: `console.warn`.
+   */
   readonly onError?: (error: Error) => void;
-  /** A shutdown serves on for this long after the catalog has dropped an instance. Default: 1 s. */
+  /**
+   * During a shutdown, servers keep serving for this long after the catalog has dropped their
+   * instance, so that callers can notice. Default: 1 s.
+   */
   readonly shutdownDelay?: Duration;
-  /** The time that a shutdown has besides `shutdownDelay`. Default: 8 s. */
+  /** The time limit of a shutdown, not counting `shutdownDelay`. Default: 8 s. */
   readonly shutdownTimeout?: Duration;
-  /** False leaves SIGINT and SIGTERM to the program. Default: true. */
+  /**
+   * Runs the graceful shutdown on SIGINT and SIGTERM while the client has a registration, a server
+   * or a lock. Set it to false if the program calls `close` itself. Default: true.
+   */
   readonly signals?: boolean;
 }
 
@@ -65,23 +82,34 @@ export function parseClientOptions<Options>(rules: Rules<Options>, given: NoInfe
   return parseOptions(rules, typeof given === "string" ? ({ address: given } as Options) : given);
 }
 
+/** The options of every call. */
 export interface CallOptions {
+  /**
+   * Cancels the call, which then rejects with the signal's reason. A watch ends without an error.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Default: that of the agent. */
+  /** The datacenter to ask. Default: that of the agent. */
   readonly datacenter?: string;
 }
 
+/** The options of every read. */
 export interface ReadOptions extends CallOptions {
-  /** "stale": any server answers, even without a leader. "consistent": a quorum confirms. */
+  /**
+   * With "stale", any server answers, even without a leader. With "consistent", the leader first
+   * confirms its leadership with a quorum. Default: the leader answers without that step.
+   */
   readonly consistency?: "stale" | "consistent";
 }
 
+/** The options of `watch`. */
 export interface WatchOptions extends ReadOptions {
-  /** A list repeats its parameter. False and undefined leave it out. */
+  /** The query parameters. A list repeats its parameter. False and undefined leave it out. */
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 }
 
+/** The options of `request`. */
 export interface RequestOptions extends WatchOptions {
+  /** The HTTP method. Default: "GET", which cannot have a `body`. */
   readonly method?: "GET" | "PUT" | "POST" | "DELETE";
   /** Text and bytes are sent as they are, everything else as JSON. */
   readonly body?: unknown;

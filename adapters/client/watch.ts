@@ -12,8 +12,9 @@ const jitterMax = waitMax / 16;
 const intervalMin = 50;
 
 /**
- * Yields the present state, and then each different one. A slow reader skips states, but always
- * gets the last. Ends with `break`, the `signal` or `close()`. Outlives only "unavailable".
+ * Yields the current state, and then each different one. A slow reader skips states, but always
+ * gets the latest. It ends with `break`, its `signal` or the client's `close()`. After an
+ * `"unavailable"` error, it calls `onError` and retries. It throws every other error.
  */
 export type Watch<State> = AsyncGenerator<State, void, void>;
 

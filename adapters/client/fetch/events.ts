@@ -8,21 +8,25 @@ export interface AttemptEvent {
   readonly service: string;
   /** Address and port of the instance. */
   readonly host: string;
+  /** The HTTP method of the request. */
   readonly method: string;
   /** Counts from 1. */
   readonly attempt: number;
+  /** How the attempt ended. */
   readonly outcome: Outcome;
   /** The HTTP status, if there was a response. */
   readonly status: number | undefined;
-  /** In milliseconds. */
+  /** The duration of the attempt, in milliseconds. */
   readonly duration: number;
 }
 
 /** The message of "proconsul:ejection". */
 export interface EjectionEvent {
+  /** The service of the ejected instance. */
   readonly service: string;
+  /** Address and port of the instance. */
   readonly host: string;
-  /** Of the attempt that caused it. */
+  /** The outcome of the attempt that caused the ejection. */
   readonly outcome: Outcome;
   /** The instance is avoided for this many milliseconds. */
   readonly duration: number;

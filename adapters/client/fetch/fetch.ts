@@ -19,7 +19,12 @@ export type * from "../client.ts";
 export { ConsulError } from "../errors.ts";
 export type * from "./types.ts";
 
-/** Makes a client from options or from an address. Sends nothing yet. */
+/**
+ * Creates a client from options or from an address. It sends no request until it is used.
+ *
+ * @throws {ConsulError} `"invalid"` if an option is invalid. `as` and `tls` are invalid here,
+ *   because they need Node, Bun or Deno.
+ */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {
   return createFetchClient(options, createFetchSender).client;
 }

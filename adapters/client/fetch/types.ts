@@ -6,19 +6,23 @@ import type { Outcome } from "./balancer.ts";
 export type { AttemptEvent, EjectionEvent } from "./events.ts";
 export type { Outcome };
 
+/** The options of `createClient` in `proconsul/fetch`. */
 export interface FetchClientOptions extends ClientOptions {
   /**
    * The service that this program is. With it, every call uses mutual TLS, except those of the
    * services in `plaintext`. Only on Node, Bun and Deno.
    */
   readonly as?: string;
-  /** Services outside the mesh, which a client with `as` calls without TLS. */
+  /** Services outside the mesh, which a client with `as` calls without TLS. Default: none. */
   readonly plaintext?: readonly string[];
   /** For instances that speak HTTPS outside the mesh. Only on Node, Bun and Deno. */
   readonly tls?: InstanceTlsOptions;
-  /** A watch ends when no call has used it for this long. Default: 10 s. */
+  /** The client stops watching a service that it has not called for this long. Default: 10 s. */
   readonly idleTimeout?: Duration;
-  /** The wait for the head of a response, unless its route says otherwise. Default: 15 s. */
+  /**
+   * The time limit for the headers of a response, over all attempts. The `RequestTimeout` of a
+   * route replaces it. Default: 15 s.
+   */
   readonly requestTimeout?: Duration;
 }
 
@@ -26,15 +30,17 @@ export interface FetchClientOptions extends ClientOptions {
 export interface InstanceTlsOptions {
   /** Replaces the CAs that the machine trusts. */
   readonly ca?: string | readonly string[];
-  /** With `key`, for instances that demand a client certificate. */
+  /** The client certificate, for instances that demand one. It needs `key`. */
   readonly cert?: string;
+  /** The private key of `cert`. */
   readonly key?: string;
   /** The name that certificates must have. Default: the instance's address, or its service. */
   readonly servername?: string;
 }
 
+/** The options of the standard `fetch`, and a time limit. */
 export interface FetchInit extends RequestInit {
-  /** The standard demands it with a stream. Both directions stream in any case. */
+  /** Accepted because the standard demands it with a streamed body. It has no effect. */
   readonly duplex?: "half";
   /** Replaces the client's `requestTimeout` and the route's `RequestTimeout`. */
   readonly requestTimeout?: Duration;
@@ -44,16 +50,25 @@ export interface FetchInit extends RequestInit {
 export interface ServiceEndpoint {
   /** The service to which the discovery chain has led. */
   readonly service: string;
+  /** The address of the instance, or else that of its node. */
   readonly address: string;
+  /** The port of the instance. */
   readonly port: number;
   /** Address and port as a URL has them: "10.0.0.1:80", "[::1]:80". */
   readonly host: string;
+  /** The metadata of the instance's registration. */
   readonly meta: Readonly<Record<string, string>>;
-  /** Tells the balancer how a connection or a request ended, so that it can eject the instance. */
+  /**
+   * Tells the balancer how a connection or a request ended, so that it can eject the instance.
+   *
+   * @throws {ConsulError} `"invalid"` for an unknown outcome.
+   */
   report(outcome: Outcome): void;
 }
 
+/** The options of `pickEndpoint` and `watchEndpoint`. */
 export interface EndpointOptions {
+  /** Makes `pickEndpoint` reject with the signal's reason, and ends `watchEndpoint`. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -68,23 +83,57 @@ export type HttpServer =
 
 /** Without `address` and `port`, those on which the server listens are registered. */
 export interface ServerRegistrationOptions extends RegistrationOptions {
-  /** False sets the client's option of that name. */
+  /** False turns off the option `signals` of the whole client. Default: that option stays. */
   readonly signals?: boolean;
 }
 
+/** A client that also calls services by name, and registers HTTP servers. */
 export interface FetchClient extends Client {
   /**
-   * Sends a request to a healthy instance of the service that the URL's host names. Rejects with
-   * "unknown-service", "no-instance", "refused", "unavailable", "invalid", the signal's reason, or
-   * a `TypeError` for a request or a redirect that the global `fetch` refuses, too.
+   * Sends a request to a healthy instance of the service that the URL's host names.
+   *
+   * If the connection breaks, an idempotent request whose body is not a stream is retried, by
+   * default up to 3 times. As with the global `fetch`, an error status is a normal response.
+   *
+   * @throws {ConsulError} `"unknown-service"` if the service is not registered, `"no-instance"` if
+   *   no instance is healthy, `"refused"` if the token may not read it, `"unavailable"` if the
+   *   agent or the last attempt failed, and `"invalid"` for a URL with a port or credentials.
+   * @throws {TypeError} For a request or a redirect that the global `fetch` refuses, too.
+   * @example
+   * const response = await consul.fetch("http://orders/orders/7", { requestTimeout: "2s" });
+   * if (response.ok) console.log(await response.json());
    */
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
-  /** Picks an instance as `fetch` would, and rejects with the same errors. */
+  /**
+   * Picks an instance as `fetch` would, for a program that makes its own connections.
+   *
+   * @throws {ConsulError} As `fetch` does, and `"invalid"` if the service needs mutual TLS.
+   * @example
+   * const { address, port } = await consul.pickEndpoint("redis");
+   */
   pickEndpoint(service: string, options?: EndpointOptions): Promise<ServiceEndpoint>;
-  /** Yields one instance, and another whenever the program should reconnect. */
+  /**
+   * Yields one instance, and another whenever the program should reconnect. While there is none, it
+   * calls `onError` and waits.
+   *
+   * @throws {ConsulError} `"invalid"` or `"refused"`, as `pickEndpoint` does.
+   * @example
+   * for await (const { host } of consul.watchEndpoint("redis")) console.log(`Reconnect to ${host}`);
+   */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
+  /** Registers an instance without a server, as `register` of `proconsul/client` does. */
   register(options: RegistrationOptions): Promise<Registration>;
-  /** Registers a server, and makes it part of the graceful shutdown. */
+  /**
+   * Registers a server, and makes it part of the graceful shutdown.
+   *
+   * @throws {ConsulError} `"invalid"` if the server does not listen on a TCP port, and `"closed"`
+   *   if it is already closing.
+   * @example
+   * import { createServer } from "node:http";
+   *
+   * const server = createServer((_request, response) => response.end("hello")).listen(8080);
+   * await consul.register(server, { name: "web" });
+   */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;
   /** Starts `close()`, and does not wait for it. */
   [Symbol.dispose](): void;

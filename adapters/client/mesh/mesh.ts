@@ -20,14 +20,33 @@ export * from "../client.ts";
 export type * from "../fetch/types.ts";
 export type * from "./types.ts";
 
-/** Makes a client from options or from an address. Sends nothing yet. */
+/**
+ * Creates a client from options or from an address. It sends no request until it is used.
+ *
+ * @throws {ConsulError} `"invalid"` if an option or a `CONSUL_*` variable is invalid.
+ * @example
+ * import { createClient } from "proconsul/client";
+ *
+ * const consul = createClient("127.0.0.1:8500");
+ * await consul.kv.put("greeting", "hello");
+ * await consul.close();
+ */
 export function createClient(options: ClientOptions | string = {}): Client {
   return createClientParts(withEnvironment(parseClientOptions(clientRules, options)), updateSignalListeners, platform).client;
 }
 
 /**
- * Prepares calls of a service over mutual TLS. Only on Node, Bun and Deno. Rejects with a
- * `ConsulError` if the agent gives no certificate for `options.as`.
+ * Prepares calls to a service over mutual TLS. Only on Node, Bun and Deno.
+ *
+ * @throws {ConsulError} `"refused"` or `"unavailable"` if the agent gives no certificate for
+ *   `options.as`.
+ * @example
+ * import { connect } from "proconsul/client";
+ *
+ * const orders = await connect("orders", { as: "web" });
+ * const response = await orders.fetch("/orders/7");
+ * console.log(await response.json());
+ * await orders.close();
  */
 export async function connect(service: string, options: ConnectOptions): Promise<Upstream> {
   return (await import("./connect.ts")).openUpstream(service, options);
@@ -35,7 +54,14 @@ export async function connect(service: string, options: ConnectOptions): Promise
 
 /**
  * Serves HTTP over mutual TLS, and registers the instance. The handler gets only the requests that
- * intentions allow. Only on Node, Bun and Deno. Rejects with a `ConsulError`.
+ * intentions allow. Only on Node, Bun and Deno.
+ *
+ * @throws {ConsulError} `"refused"` if the agent denies the certificate or the registration, and
+ *   `"unavailable"` if no agent answers or the port cannot be bound.
+ * @example
+ * import { serve } from "proconsul/client";
+ *
+ * await serve("orders", (_request, caller) => new Response(`Hello, ${caller.service}`));
  */
 export async function serve(service: string, handler: Handler, options: ServeOptions = {}): Promise<Server> {
   return (await import("./serve.ts")).openServer(service, handler, options);
