@@ -6,5 +6,6 @@ export const { parseArgument, parseOptions } = createArgumentParser((message) =>
 
 /** Leaves out the options that `rules` does not have, so that the rest can be passed on. */
 export function pickOptions<Options extends object>(rules: Rules<Options>, options: NoInfer<Options>): Options {
-  return Object.fromEntries(Object.entries(options).filter(([key]) => key in rules)) as Options;
+  const known = Object.entries(options).filter(([key]) => key in rules);
+  return Object.fromEntries(known) as Options;
 }

@@ -28,8 +28,10 @@ import { type Watch, watch } from "./watch.ts";
 export interface Client {
   /** The key-value store. */
   readonly kv: Kv;
+
   /** The health checks in the catalog. */
   readonly health: Health;
+
   /**
    * Returns a handle for finding the healthy instances of a service. It sends no request yet.
    *
@@ -38,6 +40,7 @@ export interface Client {
    * const { host } = await consul.service("db", { tags: ["primary"] }).pick();
    */
   service(name: string, options?: ServiceOptions): Service;
+
   /**
    * Waits for the lock on `key`, runs `work`, and releases the lock when `work` has settled.
    *
@@ -51,6 +54,7 @@ export interface Client {
    * });
    */
   lock<Result>(key: string, work: Work<Result>, options?: LockOptions): Promise<Result>;
+
   /**
    * Registers an instance, reports its health, and registers it again if its agent forgets it.
    *
@@ -60,6 +64,7 @@ export interface Client {
    * await registration.deregister();
    */
   register(options: RegistrationOptions): Promise<Registration>;
+
   /**
    * Yields the JSON of any path that supports blocking queries, now and whenever it changes.
    *
@@ -68,6 +73,7 @@ export interface Client {
    * for await (const nodes of consul.watch("/v1/catalog/nodes")) console.log(nodes);
    */
   watch<Body = unknown>(path: string, options?: WatchOptions): Watch<Body>;
+
   /**
    * Calls any path of the HTTP API.
    *
@@ -76,24 +82,35 @@ export interface Client {
    * const leader = await consul.request<string>("/v1/status/leader");
    */
   request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
+
   /**
    * Shuts down gracefully: deregisters instances, drains servers, releases locks and ends watches.
    * It does not reject; failures go to `onError`. Afterwards, `lock` rejects with `"closed"`, and
    * other calls still work.
    */
   close(): Promise<void>;
+
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+interface ClientParts {
+  readonly client: Client;
+  readonly transport: Transport;
+  /** The same transport, but the shutdown ends the watches that use it. */
+  readonly tracked: Transport;
+  readonly lifecycle: Lifecycle;
 }
 
 export function createClientParts(
   options: TransportOptions,
   onChange?: Lifecycle["onChange"],
   platform?: Lifecycle["platform"],
-): { readonly client: Client; readonly transport: Transport; readonly tracked: Transport; readonly lifecycle: Lifecycle } {
+): ClientParts {
   const transport = createTransport(options);
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
-  // The shutdown ends only the user's watches. That of a lock must last as long as its work.
+
+  // The shutdown ends only the user's watches. A lock's watch must last as long as its work.
   const tracked: Transport = { ...transport, trackWatch: (end) => addParticipant(lifecycle, { end }) };
   const close = () => closeClient(lifecycle);
   const client: Client = {
@@ -107,5 +124,6 @@ export function createClientParts(
     close,
     [Symbol.asyncDispose]: close,
   };
+
   return { client, transport, tracked, lifecycle };
 }

@@ -23,6 +23,7 @@ import {
 } from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 
+const httpUrlPattern = /^https?:\/\//;
 const ttlDefault = 15_000;
 const deregisterAfterDefault = 60_000;
 /** Tells apart processes that share a port. Their PIDs can be equal, in containers. */
@@ -121,7 +122,7 @@ const checkFields = optionsOf<CheckFields>({
   name: nonEmpty,
   notes: string,
   status: oneOf("passing", "warning", "critical"),
-  http: rule<string>("a URL", (url) => /^https?:\/\//.test(url)),
+  http: rule<string>("a URL", (url) => httpUrlPattern.test(url)),
   method: nonEmpty,
   header: mapOf(listOf(string)),
   body: string,
@@ -138,11 +139,15 @@ const checkFields = optionsOf<CheckFields>({
   failuresBeforeCritical: integer(),
   deregisterCriticalServiceAfter: period,
 });
-/** Of several targets, an agent would check only one. */
-const singleKind = rule<CheckFields>(
-  "ttl, or interval and one of http, tcp, grpc, type",
-  ({ ttl, interval, http, tcp, grpc, type }) => [ttl, http, tcp, grpc, type].filter(Boolean).length === 1 && !ttl !== !interval,
-);
+
+/** An agent would check only one of several targets, so a definition must have exactly one. */
+function hasSingleKind({ ttl, interval, http, tcp, grpc, type }: CheckFields): boolean {
+  const kinds = [ttl, http, tcp, grpc, type].filter(Boolean);
+  if (kinds.length !== 1) return false;
+  return ttl ? !interval : Boolean(interval);
+}
+
+const singleKind = rule<CheckFields>("ttl, or interval and one of http, tcp, grpc, type", hasSingleKind);
 const checkDefinition: Rule<CheckOptions> = (value, name) => singleKind(checkFields(value, name), name);
 
 export const registrationRules: Rules<RegistrationOptions> = {
@@ -154,7 +159,7 @@ export const registrationRules: Rules<RegistrationOptions> = {
   meta: mapOf(string),
   weights: optionsOf<NonNullable<RegistrationOptions["weights"]>>({ passing: integer(1), warning: integer() }),
   ttl: period,
-  check: (value, name) => (typeof value === "function" ? callback : checkDefinition)(value, name),
+  check: (value, name) => (typeof value === "function" ? callback(value, name) : checkDefinition(value, name)),
   signal: abortSignal,
   checks: listOf(checkDefinition),
   deregisterCriticalServiceAfter: (value, name) => (value === "never" || value === Infinity ? Infinity : period(value, name)),
@@ -162,7 +167,8 @@ export const registrationRules: Rules<RegistrationOptions> = {
 
 /** Separates the function, which the client calls, from the definitions, which the agent gets. */
 export function splitChecks({ check, checks = [] }: RegistrationOptions): [(() => unknown) | undefined, readonly CheckOptions[]] {
-  return typeof check === "object" ? [undefined, [...checks, check]] : [check, checks];
+  if (typeof check === "object") return [undefined, [...checks, check]];
+  return [check, checks];
 }
 
 export interface Definition {
@@ -170,6 +176,7 @@ export interface Definition {
   readonly id: string;
   readonly address: string | undefined;
   readonly port: number | undefined;
+  /** The program gave the ID. A default ID ends with the tag of the process. */
   readonly hasChosenId: boolean;
   /** The TTL checks that the program updates. */
   readonly manualChecks: readonly CheckOptions[];
@@ -182,23 +189,30 @@ export interface Definition {
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
 export function parseRegistration(given: RegistrationOptions): Definition {
   const { signal: _, ...options } = parseOptions(registrationRules, given);
-  const { name, address, port, id = [name, address, port, processTag].filter(Boolean).join("-") } = options;
+  const { name, address, port } = options;
   parseArgument(nonEmpty, name, "options.name");
+  const id = options.id ?? [name, address, port, processTag].filter(Boolean).join("-");
+
   const [check, checks] = splitChecks(options);
-  const own = checks.find((each) => each.ttl && !each.id);
-  const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notesWith = (uid: string) => [own?.notes, uid].filter(Boolean).join(" ");
-  const body = (status: string, uid: string) => ({
-    ...options,
-    id,
-    // These two belong to the check.
-    ttl: undefined,
-    deregisterCriticalServiceAfter: undefined,
-    weights: { passing: 1, warning: 1, ...options.weights },
-    check: checkBody({ ...own, id: `service:${id}`, notes: notesWith(uid), status, ttl, deregisterCriticalServiceAfter }),
-    checks: checks.filter((each) => each !== own).map(checkBody),
-  });
+  const heartbeatCheck = checks.find((each) => each.ttl && !each.id);
+  const otherChecks = checks.filter((each) => each !== heartbeatCheck);
   const manualChecks = checks.filter((each) => each.ttl && each.id);
+  const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...heartbeatCheck };
+
+  function body(status: string, uid: string): object {
+    const notes = [heartbeatCheck?.notes, uid].filter(Boolean).join(" ");
+    return {
+      ...options,
+      id,
+      // These two belong to the check.
+      ttl: undefined,
+      deregisterCriticalServiceAfter: undefined,
+      weights: { passing: 1, warning: 1, ...options.weights },
+      check: checkBody({ ...heartbeatCheck, id: `service:${id}`, notes, status, ttl, deregisterCriticalServiceAfter }),
+      checks: otherChecks.map(checkBody),
+    };
+  }
+
   return {
     name,
     id,
@@ -213,7 +227,8 @@ export function parseRegistration(given: RegistrationOptions): Definition {
 }
 
 function checkBody({ id, ...fields }: CheckOptions): object {
-  for (const key of ["ttl", "interval", "timeout", "deregisterCriticalServiceAfter"] as const)
+  for (const key of ["ttl", "interval", "timeout", "deregisterCriticalServiceAfter"] as const) {
     fields[key] = Number.isFinite(fields[key]) ? `${fields[key]}ms` : undefined;
+  }
   return { ...fields, checkId: id };
 }

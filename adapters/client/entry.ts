@@ -38,11 +38,13 @@ export interface RawKvPair {
   readonly Session?: string;
 }
 
-/** A larger number has already been rounded, so it is refused. */
-export const flagsRule: Rule<number | bigint> = rule(
-  "an integer from 0 to 2^64 - 1, and a bigint from 2^53 on",
-  (flags) => (typeof flags === "bigint" || Number.isSafeInteger(flags)) && flags >= 0 && flags < 2n ** 64n,
-);
+const flagsLimit = 2n ** 64n;
+
+/** A number from 2^53 on has already been rounded, so only a bigint may be that large. */
+export const flagsRule: Rule<number | bigint> = rule("an integer from 0 to 2^64 - 1, and a bigint from 2^53 on", (flags) => {
+  const isExact = typeof flags === "bigint" || Number.isSafeInteger(flags);
+  return isExact && flags >= 0 && flags < flagsLimit;
+});
 
 export function entryOf(row: RawKvPair): Entry {
   const binary = atob(row.Value ?? "");
@@ -59,6 +61,7 @@ export function entryOf(row: RawKvPair): Entry {
     json: () => JSON.parse(text),
     toJSON,
   };
+
   return entry;
 }
 

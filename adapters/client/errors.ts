@@ -28,7 +28,9 @@ export class ConsulError extends Error {
 Object.defineProperty(ConsulError.prototype, brand, { value: true });
 Object.defineProperty(ConsulError, Symbol.hasInstance, {
   value(this: typeof ConsulError, value: object): boolean {
-    return this === ConsulError ? brand in Object(value) : Object.prototype.isPrototypeOf.call(this.prototype, value);
+    if (this === ConsulError) return brand in Object(value);
+    // A subclass inherits this method, and needs the ordinary test.
+    return Object.prototype.isPrototypeOf.call(this.prototype, value);
   },
 });
 

@@ -44,6 +44,7 @@ export interface Health {
    * for (const { node, name, output } of failing) console.log(`${name} on ${node}: ${output}`);
    */
   checks(options?: HealthOptions): Promise<HealthCheck[]>;
+
   /**
    * Yields the result of `checks` now, and again whenever it changes.
    *
@@ -78,7 +79,8 @@ export function createHealth(transport: Transport): Health {
   return {
     async checks(given) {
       const options = parseOptions(healthRules, given);
-      return matchingChecks(await transport.send(narrowestPath(options), options), options);
+      const rows = await transport.send<readonly Row[]>(narrowestPath(options), options);
+      return matchingChecks(rows, options);
     },
     watch(given) {
       const options = parseOptions(healthRules, given);
@@ -94,11 +96,16 @@ function narrowestPath({ service, node, status }: HealthOptions): string {
   return `/v1/health/state/${status ?? "any"}`;
 }
 
+function checksOf(row: Row): readonly RawCheck[] {
+  if ("Checks" in row) return row.Checks ?? [];
+  return [row];
+}
+
 function matchingChecks(rows: readonly Row[], { node, status }: HealthOptions): HealthCheck[] {
   // The instances on one node each repeat the checks of that node.
   const distinct = new Map<string, HealthCheck>();
 
-  for (const check of rows.flatMap((row) => ("Checks" in row ? (row.Checks ?? []) : row))) {
+  for (const check of rows.flatMap(checksOf)) {
     if (status && check.Status !== status) continue;
     if (node && check.Node.toLowerCase() !== node.toLowerCase()) continue;
 
@@ -113,5 +120,6 @@ function matchingChecks(rows: readonly Row[], { node, status }: HealthOptions): 
       notes: check.Notes,
     });
   }
+
   return [...distinct.values()];
 }

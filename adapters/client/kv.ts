@@ -5,7 +5,16 @@ import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./transaction.ts";
-import { type CallOptions, callRules, encodeBody, pathTo, type ReadOptions, readRules, type Transport } from "./transport.ts";
+import {
+  type ApiRequest,
+  type CallOptions,
+  callRules,
+  encodeBody,
+  pathTo,
+  type ReadOptions,
+  readRules,
+  type Transport,
+} from "./transport.ts";
 import { backOff } from "./waiting.ts";
 import { type Watch, watch } from "./watch.ts";
 
@@ -45,6 +54,7 @@ export interface Kv {
    * const config = entry?.json<{ replicas: number }>();
    */
   get(key: string, options?: ReadOptions): Promise<Entry | undefined>;
+
   /**
    * Reads the entries whose keys begin with `prefix`, ordered by key. An empty prefix reads all.
    *
@@ -52,6 +62,7 @@ export interface Kv {
    * for (const { key, text } of await consul.kv.list("config/")) console.log(key, text);
    */
   list(prefix: string, options?: ReadOptions): Promise<Entry[]>;
+
   /**
    * Creates or replaces a key.
    *
@@ -63,6 +74,7 @@ export interface Kv {
    * const isFirst = await consul.kv.put("owner", "ann", { cas: 0 });
    */
   put(key: string, value: Value, options?: PutOptions): Promise<boolean>;
+
   /**
    * Deletes a key, or with `options.recurse` all keys that begin with it.
    *
@@ -71,6 +83,7 @@ export interface Kv {
    * await consul.kv.delete("cache/", { recurse: true });
    */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
+
   /**
    * Updates the value of a key atomically with check-and-set, and keeps its flags.
    *
@@ -84,6 +97,7 @@ export interface Kv {
    * const visits = await consul.kv.update("visits", (entry) => Number(entry?.text ?? 0) + 1);
    */
   update<Next extends Value>(key: string, change: (entry?: Entry) => Next | Promise<Next>, options?: CallOptions): Promise<Next>;
+
   /**
    * Runs several operations atomically: all of them take effect, or none does.
    *
@@ -99,6 +113,7 @@ export interface Kv {
    * if (!result.ok) console.log(result.errors);
    */
   transaction(operations: readonly KvOperation[], options?: CallOptions): Promise<TransactionResult>;
+
   /**
    * Yields the result of `get` now, and again whenever it changes.
    *
@@ -106,25 +121,40 @@ export interface Kv {
    * for await (const entry of consul.kv.watch("config/web")) console.log(entry?.text);
    */
   watch(key: string, options?: ReadOptions): Watch<Entry | undefined>;
+
   /** Yields the result of `list` now, and again whenever it changes. */
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 
 export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
-const prefixPath = (prefix: string): string => `${prefix === "" ? "/v1/kv/" : keyPath(prefix)}?recurse`;
-const all = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
-const first = (rows?: readonly RawKvPair[]): Entry | undefined => all(rows)[0];
-const readRequest = (options?: ReadOptions) => ({ ...parseOptions(readRules, options), parse: parseWithExactFlags });
+const toEntries = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
+const toFirstEntry = (rows?: readonly RawKvPair[]): Entry | undefined => toEntries(rows)[0];
+
+function prefixPath(prefix: string): string {
+  const path = prefix === "" ? "/v1/kv/" : keyPath(prefix);
+  return `${path}?recurse`;
+}
+
+function readRequest(options?: ReadOptions): ApiRequest {
+  return { ...parseOptions(readRules, options), parse: parseWithExactFlags };
+}
 
 export function createKv(transport: Transport): Kv {
   const { send } = transport;
   const kv: Kv = {
-    get: async (key, options) => first(await send(keyPath(key), readRequest(options))),
-    list: async (prefix, options) => all(await send(prefixPath(prefix), readRequest(options))),
+    async get(key, options) {
+      const rows = await send<RawKvPair[] | undefined>(keyPath(key), readRequest(options));
+      return toFirstEntry(rows);
+    },
+    async list(prefix, options) {
+      const rows = await send<RawKvPair[] | undefined>(prefixPath(prefix), readRequest(options));
+      return toEntries(rows);
+    },
     async put(key, value, given) {
       const { cas, flags, ...options } = parseOptions(putRules, given);
       const body = parseArgument(encodeBody, value, "value");
-      return send(keyPath(key), { ...options, method: "PUT", query: { cas, flags: flags ? `${flags}` : undefined }, body });
+      const query = { cas, flags: flags ? `${flags}` : undefined };
+      return send(keyPath(key), { ...options, method: "PUT", query, body });
     },
     async delete(key, given) {
       const { cas, recurse, ...options } = parseOptions(deleteRules, given);
@@ -136,14 +166,17 @@ export function createKv(transport: Transport): Kv {
       for (let failures = 0; failures < updateAttemptsMax; failures++) {
         const entry = await kv.get(key, options);
         const value = await change(entry);
-        if (await kv.put(key, value, { ...options, cas: entry?.index ?? 0, flags: entry?.flags ?? 0 })) return value;
+        const isStored = await kv.put(key, value, { ...options, cas: entry?.index ?? 0, flags: entry?.flags ?? 0 });
+        if (isStored) return value;
         await backOff(failures, options.signal);
       }
+
       throw new ConsulError("contended", `Too many conflicting writes to "${key}". Use a lock on another key`);
     },
     transaction: (operations, options) => runTransaction(transport, operations, options),
-    watch: (key, options) => watch(transport, keyPath(key), readRequest(options), first),
-    watchList: (prefix, options) => watch(transport, prefixPath(prefix), readRequest(options), all),
+    watch: (key, options) => watch(transport, keyPath(key), readRequest(options), toFirstEntry),
+    watchList: (prefix, options) => watch(transport, prefixPath(prefix), readRequest(options), toEntries),
   };
+
   return kv;
 }

@@ -4,7 +4,7 @@ import { runDetached } from "./context.ts";
 import { ConsulError, isTemporary } from "./errors.ts";
 import type { RequestOptions, Transport } from "./transport.ts";
 
-/** A second session expires unused, and all other writes of a session do no harm twice. */
+/** These writes are safe to repeat. If the creation is repeated, the spare session expires. */
 export const sessionWriteOptions: RequestOptions = { method: "PUT", repeatable: true };
 
 export interface ClientLease extends Lease {
@@ -22,23 +22,31 @@ const clock: LeaseOptions["clock"] = {
 
 /** Creates a session for the lock `key`, and renews it. `cancel` only concerns the creation. */
 export async function createLease(transport: Transport, key: string, ttl: number, cancel: AbortSignal): Promise<ClientLease> {
-  const living = new AbortController();
-  const { signal } = living;
-  const send = (extend: LeaseRequestWrapper, path: string, options: RequestOptions) =>
-    transport.failOver((address) =>
-      extend(() => transport.sendTo<{ ID: string }>(address, `/v1/session/${path}`, { ...sessionWriteOptions, ...options })),
+  const ending = new AbortController();
+  const { signal } = ending;
+
+  function send(extend: LeaseRequestWrapper, path: string, options: RequestOptions) {
+    const request = { ...sessionWriteOptions, ...options };
+    return transport.failOver((address) =>
+      extend(() => transport.sendTo<{ ID: string }>(address, `/v1/session/${path}`, request)),
     );
+  }
+
   const lease = await startLease({
     clock,
     ttl,
-    create: async (extend, fields) => (await send(extend, "create", { body: { Name: key, ...fields }, signal: cancel })).body.ID,
+    async create(extend, fields) {
+      const response = await send(extend, "create", { body: { Name: key, ...fields }, signal: cancel });
+      return response.body.ID;
+    },
     renew: (extend, session, timeout) =>
       runDetached(() => send(extend, `renew/${session}`, { signal, timeout })).catch((error) => {
         if (!isTemporary(error)) throw error;
         transport.report(error);
       }),
-    onEnded: (why) => living.abort(new ConsulError("lock-lost", `The lock "${key}" is lost: ${why}`)),
+    onEnded: (why) => ending.abort(new ConsulError("lock-lost", `The lock "${key}" is lost: ${why}`)),
   });
+
   return {
     ...lease,
     signal,

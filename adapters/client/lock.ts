@@ -60,17 +60,20 @@ export async function lock<Result>(
   const stopping = linkedAbortController(options.signal);
   if (lifecycle.isClosed) stopping.abort();
   const running = runLocked(transport, key, work, { ...options, signal: stopping.signal });
+
   const remove = addParticipant(lifecycle, {
-    // Waiting ends no earlier than work, because a request that is being served may depend on it.
+    // Waiting for a lock ends only in this step, because a draining request may need the lock.
     abort() {
       stopping.abort();
       return Promise.allSettled([running]);
     },
   });
+
   try {
     return await running.finally(remove);
   } catch (error) {
-    if (!stopping.signal.aborted || options.signal?.aborted) throw error;
+    const isStoppedByShutdown = stopping.signal.aborted && !options.signal?.aborted;
+    if (!isStoppedByShutdown) throw error;
     return rejectAsClosed(lifecycle, error);
   } finally {
     stopping.abort();
@@ -90,31 +93,42 @@ async function runLocked<Result>(
   const waiting = linkedAbortController(options.signal);
   let hasWaited = false;
 
-  /** Resolves with the fence. */
+  /** Resolves with the fencing token when the session holds the key. */
   async function acquire({ session }: ClientLease, signal: AbortSignal): Promise<number> {
     for (;;) {
       await transport.send(path, { ...sessionWriteOptions, query: { acquire: session, flags }, body: value, signal });
       const entry = await kv.get(key, { consistency: "consistent", signal });
       const fence = fencingTokenOf(session, entry);
       if (fence !== undefined) return fence;
-      if (!hasWaited && wait < Infinity)
+
+      if (!hasWaited && wait < Infinity) {
         abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
+      }
+
       hasWaited = true;
-      await (entry?.session ? untilLeft(entry.session, signal) : pause(lockRetryInterval, signal));
+
+      // A key without a holder that cannot be acquired is in its lock-delay.
+      if (entry?.session) await untilReleasedBy(entry.session, signal);
+      else await pause(lockRetryInterval, signal);
     }
   }
-  async function untilLeft(session: string, signal: AbortSignal): Promise<void> {
-    for await (const entry of kv.watch(key, { consistency: "consistent", signal })) if (entry?.session !== session) return;
+
+  async function untilReleasedBy(session: string, signal: AbortSignal): Promise<void> {
+    for await (const entry of kv.watch(key, { consistency: "consistent", signal })) {
+      if (entry?.session !== session) return;
+    }
   }
+
   async function hold(lease: ClientLease, fence: number): Promise<Result> {
     const { signal } = linkedAbortController(options.signal, lease.signal);
-    untilLeft(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
+    untilReleasedBy(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
     try {
       return await work(signal, fence);
     } finally {
       lease.verify();
     }
   }
+
   /** Frees the key first, because the end of a session that holds it begins a lock-delay. */
   async function release({ session, end }: ClientLease): Promise<void> {
     end("it was released");
@@ -126,7 +140,8 @@ async function runLocked<Result>(
   try {
     await refuseData(kv, key, waiting.signal);
     // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
-    for (let lease = await newLease(); ; lease = await retryUntilAborted(transport, waiting.signal, newLease)) {
+    let lease = await newLease();
+    for (;;) {
       const { signal } = linkedAbortController(waiting.signal, lease.signal);
       let hasBegun = false;
       try {
@@ -140,6 +155,8 @@ async function runLocked<Result>(
       } finally {
         await release(lease).catch(transport.report);
       }
+
+      lease = await retryUntilAborted(transport, waiting.signal, newLease);
     }
   } finally {
     waiting.abort();
@@ -149,9 +166,14 @@ async function runLocked<Result>(
 /** A lock overwrites the value and the flags of its key, so the key must not hold data. */
 async function refuseData(kv: Kv, key: string, signal: AbortSignal): Promise<void> {
   const entry = await kv.get(key, { signal });
-  if (!entry || entry.session || entry.flags === BigInt(flags)) return;
+  if (!entry) return;
+
+  const isLock = Boolean(entry.session) || entry.flags === BigInt(flags);
+  if (isLock) return;
 
   const hasValue = entry.bytes().length > 0;
-  if (hasValue || entry.flags !== 0n)
-    throw new ConsulError("invalid", `A lock would erase the ${hasValue ? "value" : "flags"} of "${key}". Lock "${key}/.lock"`);
+  if (hasValue || entry.flags !== 0n) {
+    const erased = hasValue ? "value" : "flags";
+    throw new ConsulError("invalid", `A lock would erase the ${erased} of "${key}". Lock "${key}/.lock"`);
+  }
 }

@@ -10,10 +10,16 @@ export interface Platform {
   readonly moduleUrl: string;
   /** Resolves to undefined if the port is taken, or if the process may not bind one. */
   bindLoopbackPort(port: number): Promise<BoundPort | undefined>;
-  /** Whether the process that had bound the port in a UID has ended. `own` may have it by now. */
+  /**
+   * Tells whether the process that bound `port`, as its UID records, has ended. The system may have
+   * given the freed port to this process, so `own` counts as free.
+   */
   hasEnded(port: string | undefined, own: BoundPort | undefined): Promise<boolean>;
   /** Differs between machines, and between containers with their own network. Empty if unknown. */
   networkId(): string;
-  /** Excludes the other processes of this network. Resolves to undefined if it cannot in time. */
+  /**
+   * Locks an ID against the other processes of this network. Resolves to undefined if the lock
+   * cannot be taken in time.
+   */
   lockInstanceId(id: string, signal?: AbortSignal, ttl?: number): Promise<BoundPort | undefined>;
 }

@@ -5,7 +5,9 @@ import type { BoundPort, Platform } from "./platform.ts";
 import { singleton } from "./singleton.ts";
 import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
 
-/** Has the tag of the process, a serial number, the loopback port and the network's ID. */
+/**
+ * Matches "proconsul(PROCESS_TAG,SERIAL,LOOPBACK_PORT,NETWORK_ID)" at the end of a check's notes.
+ */
 const uidPattern = /proconsul\((\w+),\d+,(\d*),(\w*)\)$/;
 /** An agent that is not in use must not hold up a start. */
 const otherAgentTimeout = 1000;
@@ -36,7 +38,7 @@ export interface AgentInstance {
 
 interface SearchResult {
   readonly predecessors: readonly AgentInstance[];
-  /** Of the new registration's ID. Also true if the agent does not say. */
+  /** The new registration's ID is in maintenance mode, or the agent did not say. */
   readonly mayBeInMaintenance: boolean;
 }
 
@@ -45,11 +47,44 @@ export interface Ownership {
   readonly mayBeInMaintenance?: boolean;
 }
 
-type Checks = Record<string, { readonly Notes: string; readonly Output: string; readonly ServiceID: string }>;
-type Services = Record<string, { readonly Service: string; readonly Address: string; readonly Port?: number }>;
+/** A UID and its parts. */
+interface ParsedUid {
+  readonly uid: string;
+  readonly tag: string;
+  readonly loopbackPort: string;
+  readonly network: string;
+}
 
-/** The tables of `sameName` would not fit into the portable client. */
+interface AgentService {
+  readonly Service: string;
+  readonly Address: string;
+  readonly Port?: number;
+}
+
+/** An instance that a client has registered, and that the new registration may replace. */
+interface Candidate extends ParsedUid {
+  readonly id: string;
+  readonly hasChosenId: boolean;
+  readonly service: AgentService | undefined;
+}
+
+type Checks = Record<string, { readonly Notes: string; readonly Output: string; readonly ServiceID: string }>;
+type Services = Record<string, AgentService>;
+
+/** `sameName` is not used, because its Unicode tables would enlarge the portable client. */
 const equalsIgnoringCase = (left: string, right: string): boolean => left.toLowerCase() === right.toLowerCase();
+
+function parseUid(notes: string): ParsedUid | undefined {
+  const match = uidPattern.exec(notes);
+  if (!match) return undefined;
+  const [uid, tag = "", loopbackPort = "", network = ""] = match;
+  return { uid, tag, loopbackPort, network };
+}
+
+/** An unknown network is never the same. */
+function isInSameNetwork({ network }: ParsedUid, identity: RegistrationIdentity): boolean {
+  return network !== "" && network === identity.network;
+}
 
 export async function createIdentity(
   platform: Platform | undefined,
@@ -57,15 +92,21 @@ export async function createIdentity(
 ): Promise<RegistrationIdentity> {
   const bound = await platform?.bindLoopbackPort(0);
   const network = platform?.networkId();
-  const uid = `proconsul(${[processTag, serial++, bound?.port, network]})`;
+  const uid = `proconsul(${[processTag, serial, bound?.port, network].join(",")})`;
+  serial++;
+
   const identity = {
     uid,
     network,
     bound,
     platform,
     stop,
-    release: () => void (registrations.delete(uid) && bound?.close()),
+    release() {
+      const wasRegistered = registrations.delete(uid);
+      if (wasRegistered) bound?.close();
+    },
   };
+
   registrations.set(uid, identity);
   return identity;
 }
@@ -79,16 +120,21 @@ export async function findPredecessors(
 ): Promise<SearchResult> {
   const others = own.address ? transport.addresses.filter((agent) => agent !== currentAgent) : [];
   const unknown: SearchResult = { predecessors: [], mayBeInMaintenance: true };
-  const results = await Promise.all([
-    findAt(transport, currentAgent, own, identity, false).catch((error: ConsulError) => {
-      if (error.code !== "refused") throw error;
-      // A proxy may allow only the registration itself.
-      transport.report(error);
-      return unknown;
-    }),
-    ...others.map((agent) => findAt(transport, agent, own, identity, true).catch(() => unknown)),
-  ]);
-  return { ...results[0], predecessors: results.flatMap(({ predecessors }) => predecessors) };
+
+  const atCurrentAgent = findAt(transport, currentAgent, own, identity, false).catch((error: ConsulError) => {
+    if (error.code !== "refused") throw error;
+    // A proxy may allow only the registration itself.
+    transport.report(error);
+    return unknown;
+  });
+
+  const atOtherAgents = others.map((agent) => findAt(transport, agent, own, identity, true).catch(() => unknown));
+  const results = await Promise.all([atCurrentAgent, ...atOtherAgents]);
+
+  return {
+    predecessors: results.flatMap(({ predecessors }) => predecessors),
+    mayBeInMaintenance: results[0].mayBeInMaintenance,
+  };
 }
 
 async function findAt(
@@ -102,32 +148,76 @@ async function findAt(
   const checks = await readList<Checks>(transport, agent, "checks", options);
   const predecessors: AgentInstance[] = [];
   let services: Services | undefined;
+
   for (const { Notes, ServiceID: id } of Object.values(checks)) {
-    const [uid, tag, loopbackPort, network] = uidPattern.exec(Notes) ?? [];
-    const isSameNetwork = network && network === identity.network;
+    const parsed = parseUid(Notes);
+    if (!parsed || parsed.uid === identity.uid) continue;
+
     // At another agent, another machine may have the same address, such as 127.0.0.1.
-    if (!uid || uid === identity.uid || (isOtherAgent && !isSameNetwork)) continue;
+    if (isOtherAgent && !isInSameNetwork(parsed, identity)) continue;
+
     services ??= await readList<Services>(transport, agent, "services", options);
-    const { Service = "", Address, Port } = services[id] ?? {};
-    const hasChosenId = !id.endsWith(`-${tag}`);
-    const hasName = equalsIgnoringCase(Service, own.name);
-    const isEqual = hasName && Address === (own.address ?? "") && (Port ?? 0) === (own.port ?? 0);
-    const hasPort = Boolean(Port) && Port === own.port;
-    // The loopback port of another network looks free. There, only the address shows a restart.
-    const isCandidate = isSameNetwork ? hasPort || (hasName && !hasChosenId) : hasPort && isEqual;
-    const running = registrations.get(uid);
-    // Default IDs also have the tag, in which the copies of this module differ.
-    const isSameId = hasChosenId || own.hasChosenId ? equalsIgnoringCase(id, own.id) : isEqual;
-    const isReloaded = tag !== processTag && identity.platform && running?.platform?.moduleUrl === identity.platform.moduleUrl;
+    const hasChosenId = !id.endsWith(`-${parsed.tag}`);
+    const candidate = { ...parsed, id, hasChosenId, service: services[id] };
+
+    const running = registrations.get(parsed.uid);
     const isReplaced = running
-      ? isSameId || (isEqual && isReloaded)
-      : isCandidate && (await identity.platform?.hasEnded(loopbackPort, identity.bound));
-    if (isReplaced) predecessors.push({ agent, id, uid, hasChosenId });
+      ? replacesRunning(own, identity, candidate, running)
+      : await replacesEnded(own, identity, candidate);
+    if (isReplaced) predecessors.push({ agent, id, uid: parsed.uid, hasChosenId });
   }
-  return { predecessors, mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${own.id}`)) };
+
+  return { predecessors, mayBeInMaintenance: isInMaintenance(checks, own.id) };
 }
 
-/** Tells whose instance has an ID. There is no `owner` if that is dead or gone. */
+/** A registration that still runs in this thread is replaced if it has the same ID or is stale. */
+function replacesRunning(
+  own: Definition,
+  identity: RegistrationIdentity,
+  candidate: Candidate,
+  running: RegistrationIdentity,
+): boolean {
+  const isSameEndpoint = hasSameEndpoint(own, candidate);
+
+  // Default IDs cannot be compared, because each copy of this module has its own tag.
+  const comparesIds = candidate.hasChosenId || own.hasChosenId;
+  const isSameId = comparesIds ? equalsIgnoringCase(candidate.id, own.id) : isSameEndpoint;
+  if (isSameId) return true;
+
+  const isSameModule = identity.platform !== undefined && running.platform?.moduleUrl === identity.platform.moduleUrl;
+  const isFromBeforeHotReload = isSameModule && candidate.tag !== processTag;
+  return isSameEndpoint && isFromBeforeHotReload;
+}
+
+/** Any other instance is replaced if it looks like an earlier run, and its process has ended. */
+async function replacesEnded(own: Definition, identity: RegistrationIdentity, candidate: Candidate): Promise<boolean> {
+  const port = candidate.service?.Port;
+  const hasSamePort = Boolean(port) && port === own.port;
+  const isDefaultIdOfService = hasSameName(own, candidate) && !candidate.hasChosenId;
+
+  // The loopback port of another network looks free. There, only the address shows a restart.
+  const looksLikeEarlierRun = isInSameNetwork(candidate, identity)
+    ? hasSamePort || isDefaultIdOfService
+    : hasSamePort && hasSameEndpoint(own, candidate);
+  if (!looksLikeEarlierRun || !identity.platform) return false;
+  return identity.platform.hasEnded(candidate.loopbackPort, identity.bound);
+}
+
+function hasSameName(own: Definition, { service }: Candidate): boolean {
+  return equalsIgnoringCase(service?.Service ?? "", own.name);
+}
+
+/** Compares the name, the address and the port. */
+function hasSameEndpoint(own: Definition, candidate: Candidate): boolean {
+  const { Address, Port } = candidate.service ?? {};
+  return hasSameName(own, candidate) && Address === (own.address ?? "") && (Port ?? 0) === (own.port ?? 0);
+}
+
+function isInMaintenance(checks: Checks, id: string): boolean {
+  return Boolean(findCheck(checks, `_service_maintenance:${id}`));
+}
+
+/** Tells whose instance has an ID. There is no `owner` if the instance or its process is gone. */
 export async function findOwnership(
   transport: Transport,
   agent: string,
@@ -138,25 +228,30 @@ export async function findOwnership(
   const checks = await readList<Checks>(transport, agent, "checks", options);
   const check = findCheck(checks, `service:${id}`);
   if (!check) return { mayBeInMaintenance: true };
-  const [uid, , loopbackPort, network] = uidPattern.exec(check.Notes) ?? [];
-  if (uid === identity.uid) return { owner: "self" };
+
+  const parsed = parseUid(check.Notes);
+  if (parsed?.uid === identity.uid) return { owner: "self" };
+
   // Only missing heartbeats show the end of a process in another network.
-  const isSameNetwork = network && network === identity.network;
-  if (
-    check.Output.startsWith("TTL expired") ||
-    (isSameNetwork && (await identity.platform?.hasEnded(loopbackPort, identity.bound)))
-  )
-    return { mayBeInMaintenance: Boolean(findCheck(checks, `_service_maintenance:${id}`)) };
+  let hasEnded = check.Output.startsWith("TTL expired");
+  if (!hasEnded && parsed && identity.platform && isInSameNetwork(parsed, identity)) {
+    hasEnded = await identity.platform.hasEnded(parsed.loopbackPort, identity.bound);
+  }
+
+  if (hasEnded) return { mayBeInMaintenance: isInMaintenance(checks, id) };
   return { owner: "other" };
 }
 
 async function readList<Body>(transport: Transport, agent: string, list: string, options: RequestOptions): Promise<Body> {
-  return (await transport.sendTo<Body>(agent, `/v1/agent/${list}`, options)).body;
+  const response = await transport.sendTo<Body>(agent, `/v1/agent/${list}`, options);
+  return response.body;
 }
 
 /** Our agent has one check for all spellings of an ID. Consul's has one for each. */
 function findCheck(checks: Checks, id: string): Checks[string] | undefined {
-  return checks[id] ?? Object.entries(checks).find(([key]) => equalsIgnoringCase(key, id))?.[1];
+  if (checks[id]) return checks[id];
+  const spelling = Object.keys(checks).find((key) => equalsIgnoringCase(key, id));
+  return spelling === undefined ? undefined : checks[spelling];
 }
 
 /** Ends the heartbeats of a predecessor in this thread, which would bring its instance back. */
@@ -176,8 +271,12 @@ export async function removeInstance(
   const lock = hasChosenId ? await platform?.lockInstanceId(id) : undefined;
   try {
     const checks = hasChosenId ? await readList<Checks>(transport, agent, "checks", {}) : {};
-    if (findCheck(checks, `service:${id}`)?.Notes.endsWith(uid) === false) return;
-    await transport.sendTo(agent, pathTo("/v1/agent/service/deregister/", id), { method: "PUT" }).catch((error: ConsulError) => {
+    const check = findCheck(checks, `service:${id}`);
+    const isTakenOver = check !== undefined && !check.Notes.endsWith(uid);
+    if (isTakenOver) return;
+
+    const path = pathTo("/v1/agent/service/deregister/", id);
+    await transport.sendTo(agent, path, { method: "PUT" }).catch((error: ConsulError) => {
       if (error.status !== 404) throw error;
     });
   } finally {

@@ -20,7 +20,10 @@ import { pause, whenAborted } from "./waiting.ts";
 import { watch } from "./watch.ts";
 
 const reportsPerTtl = 3;
-/** The share of the TTL for which a heartbeat reads the owner, so that its update is in time. */
+/**
+ * A heartbeat spends at most this share of the TTL on reading the ID's owner, so that its update
+ * still arrives in time.
+ */
 const ownerReadShare = 0.25;
 
 /** A registered instance, whose health the client keeps reporting. */
@@ -61,18 +64,22 @@ export async function register(
     for (;;) {
       await pause(ttl / reportsPerTtl, signal);
       if (signal.aborted) return;
+
       const health = await healthOf(check);
       if (signal.aborted) return;
+
       inFlight = instance.report(health).catch(transport.report);
       await inFlight;
     }
   }
+
   async function stopReporting(): Promise<void> {
     reporting.abort();
     // A registration that is under way would bring the instance back.
     await inFlight;
     instance.release();
   }
+
   async function leave(): Promise<void> {
     await stopReporting();
     await instance.remove().catch((error: unknown) => {
@@ -80,11 +87,18 @@ export async function register(
       throw error;
     });
   }
+
+  function leaveOnce(): Promise<void> {
+    leaving ??= leave();
+    return leaving;
+  }
+
   if (lifecycle.closing) return rejectAsClosed(lifecycle);
+
   lifecycle.isClosed = false;
-  const leaveOnce = (): Promise<void> => (leaving ??= leave());
   const untrack = joinShutdown(transport, lifecycle, { name, id, server }, leaveOnce);
   const deregister = () => leaveOnce().then(untrack);
+
   // The successor removes the instance, or takes over its ID.
   function onReplaced(): Promise<void> {
     leaving ??= stopReporting();
@@ -93,17 +107,20 @@ export async function register(
 
   const health = await healthOf(check);
   if (signal.aborted) return rejectAsClosed(lifecycle);
+
   const starting = instance.start(health, onReplaced);
   inFlight = starting.catch(() => {
     instance.release();
     untrack();
   });
+
   await starting;
   void runDetached(keepReporting);
   if (options.signal) {
     const detach = whenAborted(options.signal, () => deregister().catch(transport.report));
     whenAborted(signal, detach);
   }
+
   return { id, deregister, [Symbol.asyncDispose]: deregister };
 }
 
@@ -133,42 +150,60 @@ class RegisteredInstance {
     const { id, hasChosenId, manualChecks } = this.#definition;
     const identity = await createIdentity(this.#platform, onReplaced);
     this.#identity = identity;
+
     // Another worker may be removing the predecessor that had this ID.
     const lock = hasChosenId ? await this.#platform?.lockInstanceId(id, this.#signal) : undefined;
-    const predecessors = await this.#atAgent(async (agent) => {
+    const announcing = this.#atAgent(async (agent) => {
       const { predecessors, mayBeInMaintenance } = await findPredecessors(transport, agent, this.#definition, identity);
       // The further checks of a predecessor with this ID would stay for ever. Maintenance mode is a
       // check, too, and only an operator may end it.
-      await this.#announce(agent, health, hasChosenId && !mayBeInMaintenance);
+      const replacesChecks = hasChosenId && !mayBeInMaintenance;
+      await this.#announce(agent, health, replacesChecks);
       return predecessors;
-    }).finally(lock?.close);
-    const replace = async (predecessor: AgentInstance): Promise<void> => {
-      await stopPredecessor(predecessor);
-      if (predecessor.id !== id || predecessor.agent !== this.#currentAgent)
-        await removeInstance(transport, this.#platform, predecessor);
-    };
-    await Promise.all(predecessors.map((each) => replace(each).catch(transport.report)));
+    });
+
+    const predecessors = await announcing.finally(lock?.close);
+
+    await Promise.all(predecessors.map((each) => this.#replace(each).catch(transport.report)));
     if (!hasChosenId && predecessors.length === 0) return;
+
     // An agent keeps the status of a check that it knows, whatever the registration says.
     await this.report(health).catch(transport.report);
-    for (const { id, status = "critical" } of manualChecks) await this.#update(id!, { Status: status }).catch(transport.report);
+    for (const { id: checkId, status = "critical" } of manualChecks) {
+      await this.#update(checkId!, { Status: status }).catch(transport.report);
+    }
+  }
+
+  async #replace(predecessor: AgentInstance): Promise<void> {
+    await stopPredecessor(predecessor);
+
+    const isOverwritten = predecessor.id === this.#definition.id && predecessor.agent === this.#currentAgent;
+    if (!isOverwritten) await removeInstance(this.#transport, this.#platform, predecessor);
   }
 
   /** Another process may have taken over a chosen ID. It must not get this one's health. */
   async report(health: Health): Promise<void> {
     const { id, hasChosenId, ttl } = this.#definition;
     if (!hasChosenId) return this.#heartbeat(health);
+
     const signal = this.#signal;
     const timeout = Math.min(this.#transport.timeout, ttl * ownerReadShare);
     const lock = await this.#platform?.lockInstanceId(id, signal, ttl);
+
     try {
       const reading = findOwnership(this.#transport, this.#currentAgent, id, this.#identity!, { signal, timeout });
       // If the agent is down, the owner's update fails as well, and that starts the failover.
       const { owner, mayBeInMaintenance } = await reading.catch((): Ownership => ({ owner: this.#lastOwner }));
       this.#lastOwner = owner ?? "self";
       if (owner === "other" || signal.aborted) return;
-      if (!owner)
-        await this.#atAgent((agent) => this.#announce(agent, health, !mayBeInMaintenance && agent === this.#currentAgent));
+
+      if (!owner) {
+        await this.#atAgent((agent) => {
+          const replacesChecks = !mayBeInMaintenance && agent === this.#currentAgent;
+          return this.#announce(agent, health, replacesChecks);
+        });
+      }
+
       await this.#heartbeat(health);
     } finally {
       lock?.close();
@@ -179,26 +214,25 @@ class RegisteredInstance {
     // Versions of Consul differ in their answer for an unknown check, so any failure counts.
     const response = await this.#update(`service:${this.#definition.id}`, health).catch(() => undefined);
     // The agent writes to the catalog with the token of the registration, which may expire.
-    if (response?.token !== this.#registeredToken) await this.#atAgent((agent) => this.#announce(agent, health));
+    const isUpdatedWithSameToken = response?.token === this.#registeredToken;
+    if (!isUpdatedWithSameToken) await this.#atAgent((agent) => this.#announce(agent, health));
   }
 
   async remove(): Promise<void> {
+    if (!this.#currentAgent) return;
     const { id, hasChosenId } = this.#definition;
-    if (this.#currentAgent)
-      await removeInstance(this.#transport, this.#platform, {
-        agent: this.#currentAgent,
-        id,
-        hasChosenId,
-        uid: this.#identity!.uid,
-      });
+    const instance = { agent: this.#currentAgent, id, hasChosenId, uid: this.#identity!.uid };
+    await removeInstance(this.#transport, this.#platform, instance);
   }
 
   release(): void {
     this.#identity?.release();
   }
 
+  /** An instance without an address has that of its agent, so it cannot move to another. */
   #atAgent<Result>(attempt: (agent: string) => Promise<Result>): Promise<Result> {
-    return this.#definition.address ? this.#transport.failOver(attempt) : attempt(this.#transport.addresses[0]!);
+    if (this.#definition.address) return this.#transport.failOver(attempt);
+    return attempt(this.#transport.addresses[0]!);
   }
 
   #update(checkId: string, body: object) {
@@ -210,6 +244,7 @@ class RegisteredInstance {
     const query = { "replace-existing-checks": replacesChecks };
     const { token } = await this.#transport.sendTo(agent, "/v1/agent/service/register", { method: "PUT", body, query });
     this.#registeredToken = token;
+
     // If the old agent cannot be told, its copy expires.
     if (this.#currentAgent !== agent) this.remove().catch(this.#transport.report);
     this.#currentAgent = agent;
@@ -227,17 +262,21 @@ function joinShutdown(
   const isListed = (checks: readonly { ServiceID: string; Notes: string }[]) =>
     checks.some((check) => check.ServiceID === id && check.Notes.includes(processTag));
   const listings = watch(transport, pathTo("/v1/health/checks/", name), {}, isListed);
+
   const untrack = addParticipant(lifecycle, {
     server,
     async deregister() {
       await leave();
-      for await (const isStillListed of listings) if (!isStillListed) break;
+      for await (const isStillListed of listings) {
+        if (!isStillListed) break;
+      }
     },
     end() {
       void listings.return();
       untrack();
     },
   });
+
   return untrack;
 }
 
@@ -245,9 +284,11 @@ async function healthOf(check?: () => unknown): Promise<Health> {
   try {
     const result = await check?.();
     if (result === "warning" || result === "critical") return { Status: result };
-    // A Response has `ok`.
+    if (result === undefined) return { Status: "passing" };
+
+    // A Response is judged by its `ok`, and any other value by whether it is truthy.
     const { ok = result, status = result } = Object(result);
-    if (result === undefined || (ok && !isError(result))) return { Status: "passing" };
+    if (ok && !isError(result)) return { Status: "passing" };
     return { Status: "critical", Output: `${status}` };
   } catch (error) {
     return { Status: "critical", Output: `${error}` };

@@ -46,12 +46,14 @@ export interface Service {
    * for (const { host } of await consul.service("web").healthy()) console.log(host);
    */
   healthy(options?: ReadOptions): Promise<Instance[]>;
+
   /**
    * Picks a healthy instance at random, in proportion to the weights. Each call asks the agent.
    *
    * @throws {ConsulError} `"no-instance"` if there is no healthy instance.
    */
   pick(options?: ReadOptions): Promise<Instance>;
+
   /**
    * Yields the result of `healthy` now, and again whenever it changes.
    *
@@ -77,34 +79,48 @@ export function createServiceLookup(transport: Transport, name: string, given?: 
   const { tags, filter, near } = parseOptions(serviceRules, given);
   const path = pathTo("/v1/health/service/", name);
   const query = { passing: true, tag: tags, filter, near };
-  const healthy: Service["healthy"] = async (options) =>
-    instancesOf(await transport.send(path, { ...parseOptions(readRules, options), query }));
+  const requestOf = (options?: ReadOptions) => ({ ...parseOptions(readRules, options), query });
+
+  async function healthy(options?: ReadOptions): Promise<Instance[]> {
+    const rows = await transport.send<readonly Row[]>(path, requestOf(options));
+    return instancesOf(rows);
+  }
+
   return {
     healthy,
     async pick(options) {
-      let picked: Instance | undefined;
-      let total = 0;
-      for (const instance of await healthy(options)) {
-        total += instance.weight;
-        if (Math.random() * total <= instance.weight) picked = instance;
-      }
+      const picked = pickByWeight(await healthy(options));
       if (!picked) throw new ConsulError("no-instance", `The service "${name}" has no healthy instance`);
       return picked;
     },
-    watch: (options) => watch(transport, path, { ...parseOptions(readRules, options), query }, instancesOf),
+    watch: (options) => watch(transport, path, requestOf(options), instancesOf),
   };
+}
+
+/** Weighted reservoir sampling, which needs only one pass. */
+function pickByWeight(instances: readonly Instance[]): Instance | undefined {
+  let picked: Instance | undefined;
+  let total = 0;
+  for (const instance of instances) {
+    total += instance.weight;
+    if (Math.random() * total <= instance.weight) picked = instance;
+  }
+
+  return picked;
 }
 
 function instancesOf(rows: readonly Row[]): Instance[] {
   return rows.map(({ Node, Service }) => {
     const address = Service.Address || Node.Address;
     const port = Service.Port ?? 0;
+    const hostname = address.includes(":") ? `[${address}]` : address;
+
     return {
       id: Service.ID,
       node: Node.Node,
       address,
       port,
-      host: `${address.includes(":") ? `[${address}]` : address}:${port}`,
+      host: `${hostname}:${port}`,
       tags: Service.Tags ?? [],
       meta: Service.Meta ?? {},
       weight: Service.Weights?.Passing ?? 1,

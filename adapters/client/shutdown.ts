@@ -18,7 +18,7 @@ type Step = keyof typeof steps;
 
 /** A registration, server, lock or watch. Shutdowns can overlap, so a step may be called twice. */
 export type Participant = { readonly [step in Step]?: (timeLeft: number) => unknown } & {
-  /** The server with which it ends. */
+  /** The server to which it belongs. Closing that server also ends this participant. */
   readonly server?: object | undefined;
 };
 
@@ -50,7 +50,9 @@ export function addParticipant(lifecycle: Lifecycle, participant: Participant): 
 
 /** Starts the shutdown of one client, or joins the one that is under way. */
 export function closeClient(lifecycle: Lifecycle): Promise<void> {
-  lifecycle.closing ??= shutDown([lifecycle]).finally(() => (lifecycle.closing = undefined));
+  lifecycle.closing ??= shutDown([lifecycle]).finally(() => {
+    lifecycle.closing = undefined;
+  });
   return lifecycle.closing;
 }
 
@@ -60,25 +62,38 @@ export function closeClient(lifecycle: Lifecycle): Promise<void> {
  */
 export async function shutDown(lifecycles: Iterable<Lifecycle>, server?: object): Promise<void> {
   const began = performance.now();
+
   async function run(lifecycle: Lifecycle, step: Step): Promise<void> {
     const { shutdownDelay = delayDefault, shutdownTimeout = timeoutDefault } = lifecycle.options;
     const participants = [...lifecycle.participants].filter((each) => !server || each.server === server);
-    const isListed = step === "deregister" && participants.some((each) => each.deregister ?? each.drain);
     if (step === "abort" && !server) lifecycle.isClosed = true;
-    const timeLeft = began + shutdownTimeout * steps[step] + (isListed ? 0 : shutdownDelay) - performance.now();
+
+    // The delay follows the deregistration, so it extends the deadline of only the other steps.
+    const hasInstances = participants.some((each) => each.deregister ?? each.drain);
+    const isFollowedByDelay = step === "deregister" && hasInstances;
+    const deadline = began + shutdownTimeout * steps[step] + (isFollowedByDelay ? 0 : shutdownDelay);
+    const timeLeft = deadline - performance.now();
     lifecycle.timeLeft = timeLeft;
-    const results = participants.map(async (each) => each[step]?.(timeLeft)).map((result) => result.catch(lifecycle.report));
-    if (!(await waitAtMost(Promise.all(results), timeLeft)))
-      lifecycle.report(new ConsulError("unavailable", `The step "${step}" exceeded shutdownTimeout`));
-    if (isListed) await pause(shutdownDelay);
+
+    const calls = participants.map(async (each) => each[step]?.(timeLeft));
+    const allSettled = Promise.all(calls.map((call) => call.catch(lifecycle.report)));
+    const results = await waitAtMost(allSettled, timeLeft);
+    if (!results) lifecycle.report(new ConsulError("unavailable", `The step "${step}" exceeded shutdownTimeout`));
+
+    if (isFollowedByDelay) await pause(shutdownDelay);
   }
-  for (const step in steps) await Promise.all([...lifecycles].map((lifecycle) => run(lifecycle, step as Step)));
+
+  for (const step of Object.keys(steps) as Step[]) {
+    await Promise.all([...lifecycles].map((lifecycle) => run(lifecycle, step)));
+  }
 }
 
 /** Rejects only after the shutdown, because an unhandled rejection would end the process. */
 export async function rejectAsClosed(lifecycle: Lifecycle, cause?: unknown): Promise<never> {
-  // The caller may be the work of an outer lock, which then has the other half.
-  await waitAtMost(lifecycle.closing, lifecycle.isClosed ? lifecycle.timeLeft! / 2 : Infinity);
+  // The shutdown may be waiting for the caller, if that is the work of an outer lock. Waiting for
+  // only half of the step's time leaves the other half for releasing that lock.
+  const waitMax = lifecycle.isClosed ? lifecycle.timeLeft! / 2 : Infinity;
+  await waitAtMost(lifecycle.closing, waitMax);
   await pause(rejectionDelay);
   throw new ConsulError("closed", "The client is closed", { cause });
 }

@@ -90,19 +90,25 @@ export async function runTransaction(
   const operations = parseArgument(listOf(operationRule), given, "operations");
   const options = parseOptions(callRules, givenOptions);
 
+  const encoded = await Promise.all(operations.map(encodeOperation));
   const { Results, Errors } = await transport.send<RawOutcome>("/v1/txn", {
     ...options,
     method: "PUT",
-    body: stringifyWithExactFlags(await Promise.all(operations.map(encodeOperation))),
+    body: stringifyWithExactFlags(encoded),
     parse: parseOutcome,
     acceptedStatus: rollbackStatus,
   });
-  if (!Errors?.length) return { ok: true, entries: (Results ?? []).map(({ KV }) => entryOf(KV)) };
+
+  if (!Errors?.length) {
+    const entries = (Results ?? []).map(({ KV }) => entryOf(KV));
+    return { ok: true, entries };
+  }
 
   const errors = Errors.map(({ OpIndex, What }) => {
     const { verb, key } = operations[OpIndex]!;
     return { position: OpIndex, verb, key, message: What };
   });
+
   return { ok: false, errors };
 }
 

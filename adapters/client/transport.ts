@@ -27,6 +27,22 @@ const timeoutDefault = 10_000;
 /** An error quotes this many characters of an answer. */
 const quoteMax = 200;
 
+const booleanPattern = /^([01tf]|true|false)$/i;
+const truePattern = /^[1t]/i;
+const falsePattern = /^[0f]/i;
+/** The scheme if there is one, and the rest. */
+const addressPattern = /^(?:(.*?):\/\/)?(.*)/s;
+const trailingSlashesPattern = /\/+$/;
+/** A URL without credentials, query or fragment. */
+const agentUrlPattern = /^https?:\/\/[^\s?#@]+$/;
+const urlWithPathPattern = /\/\/.+\//;
+const escapedSlashPattern = /%2f/gi;
+/** Before the query: a character that URLs drop or convert, an empty segment, or a dot segment. */
+const ambiguousPathPattern = /^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i;
+/** A slash before an empty segment, "." or "..". */
+const ambiguousSlashPattern = /\/(?=\/|\.\.?(\/|$))/g;
+const unprintablePattern = /[^ -~]/;
+
 /** The options of `createClient`. A duration is in milliseconds, or a text such as "10s". */
 export interface ClientOptions {
   /**
@@ -67,8 +83,8 @@ export interface ClientOptions {
 }
 
 export const clientRules: Rules<ClientOptions> = {
-  address: (value, name) => (Array.isArray(value) ? listOf(nonEmpty) : nonEmpty)(value, name),
-  token: (value, name) => (typeof value === "function" ? callback : string)(value, name),
+  address: (value, name) => (Array.isArray(value) ? listOf(nonEmpty)(value, name) : nonEmpty(value, name)),
+  token: (value, name) => (typeof value === "function" ? callback(value, name) : string(value, name)),
   fetch: callback,
   timeout: timeLimit,
   onError: callback,
@@ -79,7 +95,8 @@ export const clientRules: Rules<ClientOptions> = {
 
 /** An address alone stands for options with that address. */
 export function parseClientOptions<Options>(rules: Rules<Options>, given: NoInfer<Options> | string): Parsed<Options> {
-  return parseOptions(rules, typeof given === "string" ? ({ address: given } as Options) : given);
+  const options = typeof given === "string" ? ({ address: given } as Options) : given;
+  return parseOptions(rules, options);
 }
 
 /** The options of every call. */
@@ -129,14 +146,14 @@ export interface ApiRequest extends RequestOptions {
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
 export const encodeBody: Rule<NonNullable<RequestInit["body"]>> = (value, name) => {
-  if (ArrayBuffer.isView(value) || typeOf(value) === "ArrayBuffer" || value instanceof Blob) return value as BodyInit;
-  return (typeof value === "string" ? string : json)(value, name);
+  const isBinary = ArrayBuffer.isView(value) || typeOf(value) === "ArrayBuffer" || value instanceof Blob;
+  if (isBinary) return value as BodyInit;
+  return typeof value === "string" ? string(value, name) : json(value, name);
 };
 
 const absolutePath = rule<string>('a string such as "/v1/status/leader"', (path) => string(path, "path")[0] === "/");
-const queryValue = rule<never>("a string or a number", (value) =>
-  [value ?? []].flat().every((item) => Number.isFinite(item) || typeof item === "string" || typeof item === "boolean"),
-);
+const isScalar = (item: unknown): boolean => Number.isFinite(item) || typeof item === "string" || typeof item === "boolean";
+const queryValue = rule<never>("a string or a number", (value) => [value ?? []].flat().every(isScalar));
 
 export const callRules: Rules<CallOptions> = { signal: abortSignal, datacenter: nonEmpty };
 export const readRules: Rules<ReadOptions> = { ...callRules, consistency: oneOf("stale", "consistent") };
@@ -170,7 +187,7 @@ export interface Transport {
   send<Body>(path: string, options?: ApiRequest): Promise<Body>;
 }
 
-/** They apply to every agent that is reached by HTTPS. */
+/** The variables that apply to every agent that is reached by HTTPS. */
 export const certificateVariables: readonly string[] = [
   "CONSUL_CACERT",
   "CONSUL_CAPATH",
@@ -182,44 +199,65 @@ export const certificateVariables: readonly string[] = [
 export const warnOnConsole = (error: unknown): void => console.warn(`${error}`);
 
 /** The token of the environment is meant for the agent of the environment, and goes to no other. */
-const environmentOf = (options: ClientOptions) => (!options.address && globalThis.process?.env) || {};
+function environmentOf(options: ClientOptions): Readonly<Record<string, string | undefined>> {
+  if (options.address) return {};
+  return globalThis.process?.env ?? {};
+}
 
-/** The URL of each agent. `urlOfSocket` gives the one that stands for a Unix socket. */
-export function agentUrlsOf(options: ClientOptions, urlOfSocket?: (scheme: string, path: string) => string): string[] {
+/** Returns the URL that stands for a Unix socket. */
+type SocketUrlFactory = (scheme: string, path: string) => string;
+
+/** Returns the URL of each agent. */
+export function agentUrlsOf(options: ClientOptions, urlOfSocket?: SocketUrlFactory): string[] {
   const env = environmentOf(options);
   const ssl = env.CONSUL_HTTP_SSL || "false";
+
   // A misspelt value must not send the token in plain text.
-  if (!/^([01tf]|true|false)$/i.test(ssl)) throw new ConsulError("invalid", 'CONSUL_HTTP_SSL must be "true" or "false"');
-  const scheme = /^[1t]/i.test(ssl) ? "https" : "http";
-  const urls = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"].flat().map((address) => {
-    const [, prefix = "http", target = ""] = /^(?:(.*?):\/\/)?(.*)/s.exec(address)!;
-    if (prefix !== "unix" || !target)
-      return `${prefix === "http" ? scheme : prefix}://${target.replace(/^:/, "localhost:").replace(/\/+$/, "")}`;
-    if (urlOfSocket) return urlOfSocket(scheme, target);
+  if (!booleanPattern.test(ssl)) throw new ConsulError("invalid", 'CONSUL_HTTP_SSL must be "true" or "false"');
+
+  const defaultScheme = truePattern.test(ssl) ? "https" : "http";
+
+  const addresses = [options.address || env.CONSUL_HTTP_ADDR || "127.0.0.1:8500"].flat();
+  const urls = addresses.map((address) => agentUrlOf(address, defaultScheme, urlOfSocket));
+  const areValid = urls.length > 0 && urls.every((url) => agentUrlPattern.test(url) && URL.canParse(url));
+  if (areValid) return urls;
+
+  const source = options.address ? "address" : "CONSUL_HTTP_ADDR";
+  throw new ConsulError("invalid", `${source} must be a string such as "host:8500" or "https://host"`);
+}
+
+function agentUrlOf(address: string, defaultScheme: string, urlOfSocket: SocketUrlFactory | undefined): string {
+  const [, prefix = "http", target = ""] = addressPattern.exec(address)!;
+  if (prefix === "unix" && target) {
+    if (urlOfSocket) return urlOfSocket(defaultScheme, target);
     throw new ConsulError("invalid", 'An address with unix:// needs the build for Node, Bun and Deno, and no option "fetch"');
-  });
-  if (urls[0] && urls.every((url) => /^https?:\/\/[^\s?#@]+$/.test(url) && URL.canParse(url))) return urls;
-  throw new ConsulError(
-    "invalid",
-    `${options.address ? "address" : "CONSUL_HTTP_ADDR"} must be a string such as "host:8500" or "https://host"`,
-  );
+  }
+
+  // CONSUL_HTTP_SSL also turns an explicit "http://" into HTTPS.
+  const scheme = prefix === "http" ? defaultScheme : prefix;
+  const withHost = target.startsWith(":") ? `localhost${target}` : target;
+  return `${scheme}://${withHost.replace(trailingSlashesPattern, "")}`;
 }
 
 /** On Node, Bun and Deno, mesh/environment.ts has already turned the variables into options. */
 function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): void {
   const env = environmentOf(options);
+
   const refuse = (variable: string, option: "token" | "fetch"): void => {
-    if (env[variable] && options[option] === undefined)
+    if (env[variable] && options[option] === undefined) {
       throw new ConsulError(
         "invalid",
         `${variable} needs the build for Node, Bun and Deno. Unset it, or give the option "${option}"`,
       );
+    }
   };
+
   refuse("CONSUL_HTTP_TOKEN_FILE", "token");
   refuse("CONSUL_HTTP_AUTH", "fetch");
   if (!isSecure) return;
+
   for (const variable of certificateVariables) refuse(variable, "fetch");
-  if (/^[0f]/i.test(env.CONSUL_HTTP_SSL_VERIFY ?? "")) refuse("CONSUL_HTTP_SSL_VERIFY", "fetch");
+  if (falsePattern.test(env.CONSUL_HTTP_SSL_VERIFY ?? "")) refuse("CONSUL_HTTP_SSL_VERIFY", "fetch");
 }
 
 /** Wraps each request. It may call `send` several times, and each call has its own timeout. */
@@ -229,61 +267,88 @@ export type Interceptor = <Result>(send: () => Promise<Result>, signal: AbortSig
 export type TransportOptions = Parsed<ClientOptions> & { readonly intercept?: Interceptor };
 
 export function createTransport(options: TransportOptions): Transport {
-  const { token = environmentOf(options).CONSUL_HTTP_TOKEN ?? "", timeout = timeoutDefault, onError = warnOnConsole } = options;
+  const { timeout = timeoutDefault, onError = warnOnConsole } = options;
+  const token = options.token ?? environmentOf(options).CONSUL_HTTP_TOKEN ?? "";
   const addresses = agentUrlsOf(options);
   refuseUnsupportedVariables(options, addresses[0]!.startsWith("https:"));
   let current = 0;
 
   const sendTo: Transport["sendTo"] = async (address, path, request) => {
-    // Without the slash, the path could continue the name of the host.
-    parseArgument(absolutePath, path, "path");
-    // The class URL resolves dots and backslashes. A proxy that removes a prefix resolves even
-    // escaped slashes. Either would lead to another name.
-    const isProxied = /\/\/.+\//.test(address);
-    const pathname = isProxied ? path.replace(/%2f/gi, "/") : path;
-    if (/^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i.test(pathname))
-      throw new ConsulError("invalid", `The path "${path}" resolves to another path at ${address}`);
+    checkPath(address, path);
     const sendOnce = () => exchange<never>(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
     return options.intercept ? options.intercept(sendOnce, request.signal) : sendOnce();
   };
+
   const failOver: Transport["failOver"] = async (attempt) => {
-    for (let at = current, left = addresses.length; ; ) {
+    let at = current;
+    for (let attempts = 1; ; attempts++) {
       try {
         return await attempt(addresses[at]!);
       } catch (error) {
         if (!isTemporary(error)) throw error;
+
         const next = (at + 1) % addresses.length;
         // Requests that fail together move on by one agent, not by one each.
         if (current === at) current = next;
         at = next;
-        if (--left === 0) throw error;
+        if (attempts === addresses.length) throw error;
       }
     }
   };
+
   async function send<Body>(path: string, request: ApiRequest = {}): Promise<Body> {
     const { method = "GET", repeatable = method === "GET", signal } = request;
-    const attempt = async (address: string) => (await sendTo<Body>(address, path, request)).body;
+
+    const attempt = async (address: string): Promise<Body> => {
+      const response = await sendTo<Body>(address, path, request);
+      return response.body;
+    };
+
     if (repeatable || addresses.length === 1) return failOver(attempt);
-    // `fetch` does not say whether a failed write arrived. So a read finds a living agent first.
-    return failOver(async (address) => {
-      if ((await sendTo(address, "/v1/status/leader", { signal })).body) return address;
-      throw new ConsulError("unavailable", `${address} has no leader`);
-    }).then(attempt);
+
+    // `fetch` does not say whether a failed write arrived, so a write cannot fail over. A read
+    // finds a working agent first.
+    const address = await findAgentWithLeader(signal);
+    return attempt(address);
   }
+
+  function findAgentWithLeader(signal: AbortSignal | undefined): Promise<string> {
+    return failOver(async (address) => {
+      const { body: leader } = await sendTo(address, "/v1/status/leader", { signal });
+      if (!leader) throw new ConsulError("unavailable", `${address} has no leader`);
+      return address;
+    });
+  }
+
   return { addresses, timeout, report: onError, sendTo, failOver, send };
+}
+
+/** Throws if the request would arrive at another path or host than the given one. */
+function checkPath(address: string, path: string): void {
+  // Without the slash, the path could continue the name of the host.
+  parseArgument(absolutePath, path, "path");
+
+  // The class URL resolves dots and backslashes. A proxy that removes a prefix resolves even
+  // escaped slashes. Either would lead to another name.
+  const isProxied = urlWithPathPattern.test(address);
+  const pathname = isProxied ? path.replace(escapedSlashPattern, "/") : path;
+  if (ambiguousPathPattern.test(pathname)) {
+    throw new ConsulError("invalid", `The path "${path}" resolves to another path at ${address}`);
+  }
 }
 
 async function exchange<Body>(
   fetch: NonNullable<ClientOptions["fetch"]>,
   url: URL,
-  token: ClientOptions["token"],
-  { method = "GET", query, body, datacenter, consistency, signal, timeout, parse = JSON.parse, acceptedStatus }: ApiRequest,
+  tokenOption: ClientOptions["token"],
+  request: ApiRequest,
 ): Promise<ApiResponse<Body>> {
+  const { method = "GET", body, signal, timeout } = request;
   signal?.throwIfAborted();
-  const subject = `${method} ${url.origin}${url.pathname}`;
-  for (const [name, values] of Object.entries<unknown>({ dc: datacenter, ...(consistency && { [consistency]: "" }), ...query }))
-    for (const value of [values ?? []].flat()) if (value !== false) url.searchParams.append(name, `${value}`);
   if (body && method === "GET") throw new ConsulError("invalid", "A body needs a method");
+
+  const subject = `${method} ${url.origin}${url.pathname}`;
+  appendQuery(url, request);
   const init: RequestInit = {
     method,
     body: body === undefined ? null : encodeBody(body, "body"),
@@ -292,16 +357,20 @@ async function exchange<Body>(
     // The cache of a browser makes equal requests wait for each other.
     cache: "no-store",
   };
+
   const limit = linkedAbortController(signal);
   abortAfter(limit, timeout as number, () => new Error(`no answer in ${timeout} ms`));
+
+  let token: string;
   let response: Response;
   let text: string;
+
   try {
-    if (typeof token === "function") token = await abortable(Promise.resolve(token()), limit.signal);
-    token = parseArgument(string, token, "token").trim();
-    // `fetch` would quote such a token in its error, and so put it into logs.
-    if (/[^ -~]/.test(token)) throw new ConsulError("invalid", "token must be one line of ASCII");
+    const givenToken =
+      typeof tokenOption === "function" ? await abortable(Promise.resolve(tokenOption()), limit.signal) : tokenOption;
+    token = parseToken(givenToken);
     const headers = token ? { "X-Consul-Token": token } : {};
+
     // The `fetch` of a binding or of an embedded agent may ignore its signal.
     response = await abortable(fetch(url.href, { ...init, headers, signal: limit.signal }), limit.signal);
     text = await abortable(response.text(), limit.signal);
@@ -312,14 +381,49 @@ async function exchange<Body>(
   } finally {
     limit.abort();
   }
-  const { ok, status, headers } = response;
+
+  return {
+    body: parseResponse(subject, request, response, text) as Body,
+    index: response.headers.get("X-Consul-Index"),
+    token,
+  };
+}
+
+function appendQuery(url: URL, { datacenter, consistency, query }: ApiRequest): void {
+  const parameters: Record<string, unknown> = { dc: datacenter };
+  if (consistency) parameters[consistency] = "";
+
+  for (const [name, values] of Object.entries({ ...parameters, ...query })) {
+    for (const value of [values ?? []].flat()) {
+      if (value !== false) url.searchParams.append(name, `${value}`);
+    }
+  }
+}
+
+function parseToken(given: string | undefined): string {
+  const token = parseArgument(string, given, "token").trim();
+  // `fetch` would quote such a token in its error, and so put it into logs.
+  if (unprintablePattern.test(token)) throw new ConsulError("invalid", "token must be one line of ASCII");
+  return token;
+}
+
+/** Returns the parsed body, or throws the error that the response stands for. */
+function parseResponse(subject: string, request: ApiRequest, { ok, status }: Response, text: string): unknown {
+  const { method = "GET", parse = JSON.parse, acceptedStatus } = request;
   const failure = (code: ConsulError["code"], what: string | number) =>
     new ConsulError(code, `${subject} answered ${what}: ${text.slice(0, quoteMax)}`, { status });
+
   const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv");
-  if (!ok && !isMissingKey && status !== acceptedStatus)
-    throw failure(status >= 500 || status === 429 ? "unavailable" : "refused", status);
+  const isResult = ok || isMissingKey || status === acceptedStatus;
+  if (!isResult) {
+    const mayPassLater = status >= 500 || status === 429;
+    throw failure(mayPassLater ? "unavailable" : "refused", status);
+  }
+
+  if (!text) return undefined;
+
   try {
-    return { body: (text ? parse(text) : undefined) as Body, index: headers.get("X-Consul-Index"), token };
+    return parse(text);
   } catch (error) {
     throw error instanceof ConsulError ? error : failure("unavailable", "no JSON");
   }
@@ -349,5 +453,6 @@ export async function retryUntilAborted<Result>(
  */
 export function pathTo(route: string, name: string): string {
   parseArgument(nonEmpty, name, "key or name");
-  return `${route}${name.split("/").map(encodeURIComponent).join("/")}`.replace(/\/(?=\/|\.\.?(\/|$))/g, "%2F");
+  const encodedName = name.split("/").map(encodeURIComponent).join("/");
+  return `${route}${encodedName}`.replace(ambiguousSlashPattern, "%2F");
 }

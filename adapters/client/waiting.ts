@@ -17,6 +17,7 @@ export function linkedAbortController(...parents: readonly (AbortSignal | undefi
     const detach = whenAborted(parent, () => controller.abort(parent.reason));
     whenAborted(controller.signal, detach);
   }
+
   return controller;
 }
 
@@ -30,13 +31,15 @@ export function whenAborted(signal: AbortSignal, act: () => void): () => void {
 /** Settles as `promise` does, or rejects when `signal` aborts. */
 export function abortable<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
   return new Promise((resolve, reject) => {
-    promise.then(resolve, reject).finally(whenAborted(signal, () => reject(signal.reason)));
+    const detach = whenAborted(signal, () => reject(signal.reason));
+    promise.then(resolve, reject).finally(detach);
   });
 }
 
 /** Aborts the controller after a time, unless it has aborted by then. */
 export function abortAfter(controller: AbortController, millis: number, reason?: () => Error): void {
-  const timer = setTimeout(() => controller.abort(reason?.()), Math.min(Math.max(millis, 0), delayMax));
+  const delay = Math.min(Math.max(millis, 0), delayMax);
+  const timer = setTimeout(() => controller.abort(reason?.()), delay);
   whenAborted(controller.signal, () => clearTimeout(timer));
 }
 
@@ -55,5 +58,7 @@ export function waitAtMost<Result>(promise: Promise<Result> | undefined, millis:
 
 /** Pauses after a failure. The time is random, so that clients do not all return at once. */
 export function backOff(failures: number, signal?: AbortSignal): Promise<void> {
-  return pause(backoffDelay({ min: backoffMin, max: backoffMax }, failures) * (1 - Math.random() / 2), signal);
+  const delay = backoffDelay({ min: backoffMin, max: backoffMax }, failures);
+  const jitter = 1 - Math.random() / 2;
+  return pause(delay * jitter, signal);
 }

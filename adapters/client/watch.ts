@@ -34,13 +34,18 @@ export function watch<Body, State>(
     // restarted, with lower indexes.
     const since = known?.address === address ? known.index : 0;
     known = undefined;
-    const blocking = since > 0 && {
-      query: { ...options.query, index: since, wait: `${waitMax}ms` },
-      timeout: waitMax + jitterMax + transport.timeout,
-    };
-    const response = await transport.sendTo<Body>(address, path, { ...options, ...blocking, signal });
-    if (!response.index)
+
+    let request: ApiRequest = { ...options, signal };
+    if (since > 0) {
+      const query = { ...options.query, index: since, wait: `${waitMax}ms` };
+      request = { ...request, query, timeout: waitMax + jitterMax + transport.timeout };
+    }
+
+    const response = await transport.sendTo<Body>(address, path, request);
+    if (!response.index) {
       throw new ConsulError("invalid", `${path} cannot be watched: X-Consul-Index is missing, or CORS hides it`);
+    }
+
     // Consul's rules: an index of 0 would never block, and one that went back must be dropped.
     const index = Number(response.index) || 1;
     if (index >= since) known = { address, index };
@@ -48,15 +53,22 @@ export function watch<Body, State>(
   }
 
   async function* states(): Watch<State> {
-    for (let last = ""; ; ) {
+    const pollUntilAnswered = () => retryUntilAborted(transport, signal, () => transport.failOver(poll));
+    let lastJson = "";
+    for (;;) {
       const interval = pause(intervalMin, signal);
-      const state = shape(await runDetached(() => retryUntilAborted(transport, signal, () => transport.failOver(poll))));
+      const body = await runDetached(pollUntilAnswered);
+      const state = shape(body);
+
+      // The array gives `undefined` a JSON text, too.
       const json = JSON.stringify([state]);
-      if (json !== last) yield state;
-      last = json;
+      if (json !== lastJson) yield state;
+      lastJson = json;
+
       await interval;
     }
   }
+
   return abortableWatch(transport, watching, states());
 }
 
@@ -76,6 +88,7 @@ export function abortableWatch<State>(transport: Transport, watching: AbortContr
       watching.abort();
     }
   }
+
   // A generator would put `return` off until the query in flight has an answer.
   const iterator = untilAborted();
   const finish = iterator.return.bind(iterator);
@@ -83,5 +96,6 @@ export function abortableWatch<State>(transport: Transport, watching: AbortContr
     watching.abort();
     return finish();
   };
+
   return iterator;
 }

@@ -37,7 +37,7 @@ export class Endpoint {
   weight = 1;
   /** Attempts that wait for their response. */
   active = 0;
-  /** Of the round robin. It begins at random, so that clients begin with different ones. */
+  /** The round robin's credit. It is random at first, so that clients start at different ones. */
   credit = Math.random();
   /** Failures and ejections since the last success. */
   failures = 0;
@@ -50,48 +50,72 @@ export class Endpoint {
     this.address = address;
     this.port = port;
     this.datacenter = datacenter;
-    this.host = `${address.includes(":") ? `[${address}]` : address}:${port}`;
+    const hostname = address.includes(":") ? `[${address}]` : address;
+    this.host = `${hostname}:${port}`;
   }
 }
 
-/** `endpoints` are the healthy ones of a target. Returns the time of a new ejection. */
+/**
+ * Updates `endpoint`, which is one of a target's healthy `endpoints`. If that ejects it, returns
+ * the duration of the ejection in milliseconds.
+ */
 export function recordOutcome(endpoints: readonly Endpoint[], endpoint: Endpoint, outcome: Outcome): number | undefined {
   if (outcome === "cancelled") return undefined;
+
   endpoint.isUnreachable = outcome === "connect-failure";
   if (outcome === "success") {
-    endpoint.failures = endpoint.ejections = endpoint.ejectedUntil = 0;
+    endpoint.failures = 0;
+    clearEjections(endpoint);
     return undefined;
   }
+
   endpoint.failures++;
   // Unreachable instances are counted apart, so that a dead one does not protect one that fails.
   const peers = endpoints.filter(({ isUnreachable }) => isUnreachable === endpoint.isUnreachable);
   const total = (endpoint.isUnreachable ? endpoints : peers).length;
+  const failing = peers.filter(({ failures }) => failures > 0).length;
+
   // If most instances fail, the cause is a common one, and none of them is an outlier.
-  if (total - peers.filter(({ failures }) => failures > 0).length < total * panicThreshold) {
-    for (const each of peers) each.ejections = each.ejectedUntil = 0;
+  if (total - failing < total * panicThreshold) {
+    for (const each of peers) clearEjections(each);
     return undefined;
   }
+
   const now = performance.now();
   const isOutlier = endpoint.isUnreachable || endpoint.failures >= failuresMax;
   const ejected = peers.filter(({ ejectedUntil }) => ejectedUntil > now);
   const hasRoom = ejected.length + 1 <= Math.max(endpoints.length * ejectedShareMax, 1);
   if (!isOutlier || !hasRoom || ejected.includes(endpoint)) return undefined;
-  const duration = Math.min(ejectionTimeBase * ++endpoint.ejections, ejectionTimeMax);
+
+  endpoint.ejections++;
+  const duration = Math.min(ejectionTimeBase * endpoint.ejections, ejectionTimeMax);
   endpoint.ejectedUntil = now + duration;
   return duration;
 }
 
-const countReachable = (endpoints: readonly Endpoint[]): number =>
-  endpoints.reduce((sum, each) => sum + (each.isUnreachable ? 0 : 1), 0);
+function clearEjections(endpoint: Endpoint): void {
+  endpoint.ejections = 0;
+  endpoint.ejectedUntil = 0;
+}
+
+function countReachable(endpoints: readonly Endpoint[]): number {
+  return endpoints.reduce((sum, each) => sum + (each.isUnreachable ? 0 : 1), 0);
+}
 
 /** The endpoints that may get the next attempt of a call which has failed at `tried`. */
 export function availableEndpoints(endpoints: readonly Endpoint[], tried: readonly Endpoint[]): Endpoint[] {
   const now = performance.now();
   const remaining = endpoints.filter(({ ejectedUntil }) => ejectedUntil <= now);
-  // The list may have shrunk since the ejections.
-  const admitted = countReachable(remaining) < countReachable(endpoints) * panicThreshold ? endpoints : remaining;
-  // One first attempt at a time is enough to learn that an unreachable instance is back.
-  return admitted.filter((each) => (each.isUnreachable ? each.active === 0 && tried.length === 0 : !tried.includes(each)));
+
+  // The list may have shrunk since the ejections. If too few remain, the ejections are ignored.
+  const isPanic = countReachable(remaining) < countReachable(endpoints) * panicThreshold;
+  const admitted = isPanic ? endpoints : remaining;
+
+  return admitted.filter((each) => {
+    // One first attempt at a time is enough to learn that an unreachable instance is back.
+    if (each.isUnreachable) return each.active === 0 && tried.length === 0;
+    return !tried.includes(each);
+  });
 }
 
 /** Limits the concurrent retries of one target to a share of its calls. */
@@ -116,7 +140,10 @@ export class RetryBudget {
     // In a Worker, a call can vanish with its request, and never end its retry.
     const [oldest] = this.#retries;
     if (oldest && oldest.expiresAt < performance.now()) this.#retries.delete(oldest);
-    if (this.#retries.size + 1 > Math.max(this.calls * retryShareMax, retryConcurrencyMin)) return undefined;
+
+    const retriesMax = Math.max(this.calls * retryShareMax, retryConcurrencyMin);
+    if (this.#retries.size + 1 > retriesMax) return undefined;
+
     const retry = { expiresAt };
     this.#retries.add(retry);
     return (outcome) => {
@@ -130,14 +157,21 @@ export class RetryBudget {
 /** `endpoints` must not be empty. `key` is that of `hashKeyOf`. */
 export function pickByPolicy(endpoints: readonly Endpoint[], policy: string | undefined, key: string | undefined): Endpoint {
   if (!policy || policy === "round_robin") return nextInTurn(endpoints);
+
   // Weighted rendezvous hashing: a key moves only if its instance leaves or a new one wins it.
   let best = endpoints[0]!;
   let bestScore = -1;
   for (const endpoint of endpoints) {
-    const lot = key === undefined ? Math.random() : fractionOf(`${key} ${endpoint.host}`);
-    const score = policy === "least_request" ? endpoint.weight / (endpoint.active + lot) : endpoint.weight / -Math.log(lot);
-    if (score > bestScore) [best, bestScore] = [endpoint, score];
+    const draw = key === undefined ? Math.random() : fractionOf(`${key} ${endpoint.host}`);
+    const cost = policy === "least_request" ? endpoint.active + draw : -Math.log(draw);
+    const score = endpoint.weight / cost;
+
+    if (score > bestScore) {
+      best = endpoint;
+      bestScore = score;
+    }
   }
+
   return best;
 }
 
@@ -150,11 +184,15 @@ function nextInTurn(endpoints: readonly Endpoint[]): Endpoint {
     endpoint.credit += endpoint.weight;
     if (endpoint.credit > best.credit) best = endpoint;
   }
+
   best.credit -= total;
   return best;
 }
 
-/** A CRC is linear, so similar texts would get related lots without the multiplications. */
+/**
+ * Hashes a text to a number between 0 and 1. A CRC is linear, so without the multiplications,
+ * similar texts would get related numbers.
+ */
 function fractionOf(text: string): number {
   let hash = crc32(utf8(text));
   for (let round = 0; round < 2; round++) hash = Math.imul(hash ^ (hash >>> 16), 0x45d9f3b);
@@ -164,6 +202,19 @@ function fractionOf(text: string): number {
 /** Stands for the source address, which is the same for all requests of this process. */
 let source: string | undefined;
 
+function sourceKey(): string {
+  source ??= `${Math.random()}`;
+  return source;
+}
+
+const cookieSeparatorPattern = /; */;
+
+/** Returns the cookie as "name=value". */
+function findCookie(headers: Headers, name: string): string | undefined {
+  const cookies = (headers.get("cookie") ?? "").split(cookieSeparatorPattern);
+  return cookies.find((cookie) => cookie.startsWith(`${name}=`));
+}
+
 /** The values that the hash policies name. Undefined if the request has none of them. */
 export function hashKeyOf(
   balancer: LoadBalancer | undefined,
@@ -171,17 +222,20 @@ export function hashKeyOf(
   given: RequestInit["headers"] | undefined,
 ): string | undefined {
   if (!balancer?.HashPolicies) return undefined;
+
   const headers = new Headers(given);
   const values: string[] = [];
   for (const { Field, FieldValue, SourceIP, Terminal } of balancer.HashPolicies) {
     const name = `${FieldValue}`;
     let value: string | null | undefined;
-    if (SourceIP) value = source ??= `${Math.random()}`;
+    if (SourceIP) value = sourceKey();
     else if (Field === "header") value = headers.get(name);
     else if (Field === "query_parameter") value = url.searchParams.get(name);
-    else value = (headers.get("cookie") ?? "").split(/; */).find((cookie) => cookie.startsWith(`${name}=`));
+    else value = findCookie(headers, name);
+
     if (value) values.push(value);
     if (Terminal && values.length > 0) break;
   }
+
   return values.length > 0 ? values.join("\n") : undefined;
 }

@@ -16,6 +16,9 @@ export interface BlobLike {
 
 const encoder = new TextEncoder();
 const isBun = "Bun" in globalThis;
+const lineBreakPattern = /\r\n?|\n/g;
+/** The characters that the multipart encoding escapes in the name of a field or a file. */
+const unsafeInNamePattern = /["\r\n]/g;
 
 /**
  * Returns a string, bytes, `URLSearchParams`, a `BlobLike` or a stream of the runtime. As with
@@ -26,21 +29,26 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
   if (isBun && body instanceof FormData && needsBunEncoder(body)) return new Response(body).blob();
   if (typeof body === "string" || isBlobLike(body)) return body as BodyInit;
   if (ArrayBuffer.isView(body)) return bytesOf(body).slice();
+
   const type = typeOf(body);
   const members = Object(body);
   if (type === "ArrayBuffer") return new Uint8Array(members).slice();
   if (type === "URLSearchParams") return new URLSearchParams(`${body}`);
   if (type === "AsyncGeneratorFunction") return toStream(members());
   if (Array.isArray(body) && body.some(isBlobPart)) return new Blob(body);
-  // Of the classes with `getAll`, only URLSearchParams has a text.
+
+  // A polyfill of FormData has `getAll`. So has one of URLSearchParams, but that has a `toString`.
   const isForm = type === "FormData" || (members.getAll && `${body}` === "[object Object]");
   if (isForm && Symbol.iterator in members) return encodeForm(members) as Blob;
+
   // A stream of Node may fail before it is read. Its iterator then reports the error.
   if (members.pipe) members.on?.("error", () => {});
   if (members.locked || members.readableDidRead) throw usedBodyError();
   if (members.getReader || Symbol.asyncIterator in members) return toStream(members);
+
   const text = `${body}`;
   if (!text.startsWith("[object ")) return text;
+
   const expected = "a string, bytes, a Blob, a standard FormData or a stream. Use JSON.stringify for an object";
   throw new ConsulError("invalid", `options.body must be ${expected}`);
 }
@@ -53,13 +61,15 @@ function needsBunEncoder(form: FormData): boolean {
   const probe = new FormData();
   probe.set("file", new File([], "own"), "given");
   const hasUnknownSize = (value: FormDataEntryValue) => value instanceof Blob && [0, Infinity].includes(value.size);
-  return (probe.get("file") as File).name !== "given" || [...form.values()].some(hasUnknownSize);
+  const losesGivenName = (probe.get("file") as File).name !== "given";
+  return losesGivenName || [...form.values()].some(hasUnknownSize);
 }
 
 /** A pipe has the size Infinity. A missing file, and one that the kernel generates, have 0. */
 async function normalizeBunFile(file: Blob): Promise<BodyInit> {
   // Once Bun has told the size of a file, it reads no further than that.
   if (file.slice().size > 0) return file.size === Infinity ? file.stream() : file;
+
   const pieces: BlobPart[] = [];
   for await (const piece of toStream(file.stream())) pieces.push(piece);
   return new Blob(pieces, { type: file.type });
@@ -67,9 +77,8 @@ async function normalizeBunFile(file: Blob): Promise<BodyInit> {
 
 /** The standard joins an array of strings with commas, and Bun without. */
 function isBlobPart(part: unknown): boolean {
-  return (
-    ArrayBuffer.isView(part) || typeOf(part) === "ArrayBuffer" || part instanceof Blob || (isBun && typeof part === "string")
-  );
+  const isBinary = ArrayBuffer.isView(part) || typeOf(part) === "ArrayBuffer" || part instanceof Blob;
+  return isBinary || (isBun && typeof part === "string");
 }
 
 export function bytesOf(piece: unknown): Uint8Array {
@@ -83,17 +92,23 @@ export function bytesOf(piece: unknown): Uint8Array {
 export function fromLegacyStream(body: unknown): ReadableStream | undefined {
   const source = Object(body);
   if (!source.pipe || Symbol.asyncIterator in source) return undefined;
+
   let isCancelled = false;
   return new ReadableStream({
     start(queue) {
       source.on("error", (error: unknown) => queue.error(error));
-      source.on("end", () => isCancelled || queue.close());
+      source.on("end", () => {
+        if (!isCancelled) queue.close();
+      });
+
       source.on("data", (piece: unknown) => {
         source.pause();
         if (!isCancelled) queue.enqueue(bytesOf(ArrayBuffer.isView(piece) ? piece : `${piece}`));
       });
     },
-    pull: () => void source.resume(),
+    pull() {
+      source.resume();
+    },
     cancel() {
       isCancelled = true;
       source.destroy?.();
@@ -106,55 +121,74 @@ export function usedBodyError(): TypeError {
 }
 
 export function isBlobLike(body: unknown): body is BlobLike {
-  return typeof (body as BlobLike | undefined)?.stream === "function" && typeof (body as BlobLike).size === "number";
+  const blob = body as BlobLike | undefined;
+  return typeof blob?.stream === "function" && typeof blob.size === "number";
 }
 
 export function isReplayable(body: RequestInit["body"]): boolean {
-  return !body || typeof body === "string" || !(body instanceof ReadableStream || Symbol.asyncIterator in body);
+  if (!body || typeof body === "string") return true;
+  const isStream = body instanceof ReadableStream || Symbol.asyncIterator in body;
+  return !isStream;
 }
 
 /** Reads from `source` only on demand. */
 function toStream(source: PieceSource): ReadableStream<Uint8Array<ArrayBuffer>> {
   if (source instanceof ReadableStream) return source as ReadableStream;
+
   const reader = readerOf(source);
+
   const pull = async (queue: ReadableStreamDefaultController): Promise<void> => {
     const { done, value } = await reader.read();
     if (done) queue.close();
     else queue.enqueue(bytesOf(value));
   };
+
   return new ReadableStream({ pull, cancel: () => reader.cancel() }, { highWaterMark: 0 });
 }
 
 export function readerOf(source: PieceSource): Pick<ReadableStreamDefaultReader<Piece>, "read" | "cancel"> {
   // The iterator of a web stream could not be cancelled while it waits.
   if ("getReader" in source) return source.getReader();
+
   const iterator = Symbol.asyncIterator in source ? source[Symbol.asyncIterator]() : source[Symbol.iterator]();
-  return { read: async () => iterator.next() as never, cancel: async () => void (await iterator.return?.()) };
+  return {
+    read: async () => iterator.next() as never,
+    async cancel() {
+      await iterator.return?.();
+    },
+  };
 }
 
 /** The multipart encoding of HTML. That of `Response` tells no length, and may load whole files. */
 function encodeForm(form: Iterable<[string, string | File]>): BlobLike {
   const boundary = `proconsul-${crypto.getRandomValues(new Uint32Array(4)).join("")}`;
-  const withCrlf = (text: string) => text.replace(/\r\n?|\n/g, "\r\n");
-  const quote = (text: string) => `"${text.replace(/["\r\n]/g, encodeURIComponent)}"`;
+  const withCrlf = (text: string) => text.replace(lineBreakPattern, "\r\n");
+  const quote = (text: string) => `"${text.replace(unsafeInNamePattern, encodeURIComponent)}"`;
   const parts: (Uint8Array | BlobLike)[] = [];
   let text = "";
+
   for (const [name, value] of form) {
     text += `--${boundary}\r\nContent-Disposition: form-data; name=${quote(withCrlf(name))}`;
-    if (typeof value === "string") text += `\r\n\r\n${withCrlf(value)}\r\n`;
-    else {
+    if (typeof value === "string") {
+      text += `\r\n\r\n${withCrlf(value)}\r\n`;
+    } else {
       const type = value.type || "application/octet-stream";
-      parts.push(encoder.encode(`${text}; filename=${quote(value.name ?? "blob")}\r\nContent-Type: ${type}\r\n\r\n`), value);
+      text += `; filename=${quote(value.name ?? "blob")}\r\nContent-Type: ${type}\r\n\r\n`;
+      parts.push(encoder.encode(text), value);
       text = "\r\n";
     }
   }
+
   parts.push(encoder.encode(`${text}--${boundary}--\r\n`));
   return {
     form,
     size: parts.reduce((sum, part) => sum + (isBlobLike(part) ? part.size : part.length), 0),
     type: `multipart/form-data; boundary=${boundary}`,
     async *stream() {
-      for (const part of parts) yield* isBlobLike(part) ? toStream(part.stream()) : [part];
+      for (const part of parts) {
+        if (isBlobLike(part)) yield* toStream(part.stream());
+        else yield part;
+      }
     },
   };
 }
@@ -164,6 +198,7 @@ export function withNativeBody(init: RequestInit): RequestInit {
   const body: unknown = init.body;
   if (!isBlobLike(body) || body instanceof Blob) return init;
   if (body.form instanceof FormData) return { ...init, body: body.form };
+
   const headers = new Headers(init.headers);
   if (body.type && !headers.has("content-type")) headers.set("content-type", body.type);
   headers.set("content-length", `${body.size}`);

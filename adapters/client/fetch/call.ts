@@ -8,7 +8,7 @@ import type { RoutedRequest, RoutePlan } from "./routing.ts";
 import { AttemptError } from "./sending.ts";
 
 const retriesDefault = 3;
-/** Bounds `NumRetries`, and apart from that the instances which a call skips as unreachable. */
+/** Bounds `NumRetries`. It separately bounds the unreachable instances that a call skips. */
 const retriesMax = 10;
 /** The longest pause before a call tries the same instance, or the retry budget, again. */
 const retryPauseMax = 50;
@@ -58,8 +58,11 @@ export class Call {
         const picked = await unlessAborted(pick(this.#context, this), signal);
         if (this.tried.includes(picked.endpoint)) await pause(Math.random() * retryPauseMax, signal);
         signal?.throwIfAborted();
-        const result = await send(picked, this.#begin(picked));
-        // The outcome of a long stream comes too late for this.
+
+        const timeLeft = this.#begin(picked);
+        const result = await send(picked, timeLeft);
+
+        // The instance is reachable. A long stream would report that only when it ends.
         picked.endpoint.isUnreachable = false;
         return result;
       } catch (error) {
@@ -67,8 +70,10 @@ export class Call {
           this.report(signal?.reason?.name === "TimeoutError" ? "timeout" : "cancelled");
           throw signal?.aborted ? signal.reason : error;
         }
+
         this.report(error.outcome);
-        if (!(await this.prepareRetry())) throw this.errorOf(error);
+        const mayRetry = await this.prepareRetry();
+        if (!mayRetry) throw this.errorOf(error);
       }
     }
   }
@@ -78,12 +83,14 @@ export class Call {
     this.#releaseBudget?.(outcome);
     this.#releaseBudget = undefined;
     if (!this.#running) return;
+
     const { picked, startedAt } = this.#running;
     const { service, endpoint, instances } = picked;
     this.#running = undefined;
     endpoint.active--;
     instances.budget.calls--;
     const duration = performance.now() - startedAt;
+
     const event = {
       service,
       host: endpoint.host,
@@ -93,6 +100,7 @@ export class Call {
       status,
       duration,
     };
+
     this.#last = { picked, event };
     attemptChannel?.publish(event);
     reportOutcome(picked, outcome);
@@ -108,11 +116,21 @@ export class Call {
     const isUnsent = event.outcome === "connect-failure";
     if (event.outcome === "timeout" || performance.now() >= this.#deadline) return false;
     if (!isUnsent && !this.request.isRepeatable) return false;
+
     // A request that was not sent has caused no load, so skipping a dead instance is no retry.
-    const isSkipped = isUnsent && event.attempt <= retriesMax && this.tried.indexOf(picked.endpoint) === event.attempt - 1;
-    const retries = Math.min(this.plan.destination?.NumRetries || retriesDefault, retriesMax);
-    if (!isSkipped && ++this.#retries > retries) return false;
-    if (!isUnsent && !(await this.#acquireBudget(picked))) return false;
+    const isFirstAttemptAtEndpoint = this.tried.indexOf(picked.endpoint) === event.attempt - 1;
+    const isSkipped = isUnsent && isFirstAttemptAtEndpoint && event.attempt <= retriesMax;
+    if (!isSkipped) {
+      const retriesAllowed = Math.min(this.plan.destination?.NumRetries || retriesDefault, retriesMax);
+      this.#retries++;
+      if (this.#retries > retriesAllowed) return false;
+    }
+
+    if (!isUnsent) {
+      const hasBudget = await this.#acquireBudget(picked);
+      if (!hasBudget) return false;
+    }
+
     retryChannel?.publish(event);
     return true;
   }
@@ -125,17 +143,22 @@ export class Call {
       reset: `failed, but the request may have arrived (${cause})`,
       timeout: `got no response within the requestTimeout of ${this.#timeout} ms, but the request may have arrived`,
     };
+
     return new ConsulError("unavailable", `${method} to "${service}" at ${host} ${reasons[outcome]}`, { cause });
   }
 
   /** Returns the time that is left, or 0 for no limit. */
   #begin(picked: PickResult): number {
     const startedAt = performance.now();
-    if (this.tried.push(picked.endpoint) === 1) this.#deadline = startedAt + (this.#timeout || Infinity);
+    this.tried.push(picked.endpoint);
+    if (this.tried.length === 1) this.#deadline = startedAt + (this.#timeout || Infinity);
+
     picked.endpoint.active++;
     picked.instances.budget.calls++;
     this.#running = { picked, startedAt };
-    return this.#deadline === Infinity ? 0 : Math.max(Math.round(this.#deadline - startedAt), 1);
+
+    if (this.#deadline === Infinity) return 0;
+    return Math.max(Math.round(this.#deadline - startedAt), 1);
   }
 
   /**
@@ -146,11 +169,13 @@ export class Call {
     const { signal } = this.request;
     const deadline = this.#deadline < Infinity ? this.#deadline : performance.now() + budgetWaitMax;
     budget.calls++;
+
     do {
       this.#releaseBudget = budget.acquire(deadline);
       if (this.#releaseBudget || budget.isFailing) break;
       await pause(Math.random() * retryPauseMax, signal);
     } while (!signal?.aborted && !budget.isFailing && performance.now() < deadline);
+
     budget.calls--;
     if (!this.#releaseBudget) signal?.throwIfAborted();
     return this.#releaseBudget !== undefined;
@@ -160,13 +185,16 @@ export class Call {
 /** Follows the discovery chain of the service that the URL names. */
 export async function route({ discovery }: PickContext, request: CallRequest): Promise<RoutePlan> {
   request.signal?.throwIfAborted();
-  return (await unlessAborted(discovery.router(request.url.service), request.signal))(request);
+  const router = await unlessAborted(discovery.router(request.url.service), request.signal);
+  return router(request);
 }
 
 /** For the clients of other packages, which have their own requests and timeouts. */
 export async function startCall(context: PickContext, request: CallRequest): Promise<Call> {
   const plan = await route(context, request);
-  if (plan.path === undefined && plan.changes.length === 0) return new Call(context, request, plan, 0);
+  const leavesRequestUnchanged = plan.path === undefined && plan.changes.length === 0;
+  if (leavesRequestUnchanged) return new Call(context, request, plan, 0);
+
   throw new ConsulError(
     "invalid",
     `The route of "${request.url.service}" changes the path or headers. Call it with consul.fetch`,

@@ -20,11 +20,12 @@ const idleTimeoutDefault = 10_000;
 const requestTimeoutDefault = 15_000;
 
 const isPem = (value: unknown): boolean => typeof value === "string" && value.includes("-----BEGIN ");
+const isPemOrPemList = (value: string | readonly string[]): boolean => value?.length > 0 && [value].flat().every(isPem);
 const pemText = 'PEM text, such as readFileSync(path, "utf8")';
 const keyPair = rule<InstanceTlsOptions>('given with both "cert" and "key", or neither', ({ cert, key }) => !cert === !key);
 const tlsRules: Rules<InstanceTlsOptions> = {
   // Neither an unset variable nor an empty list may bring back the CAs of the machine.
-  ca: defined(rule<string | readonly string[]>(pemText, (value) => value?.length > 0 && [value].flat().every(isPem))),
+  ca: defined(rule<string | readonly string[]>(pemText, isPemOrPemList)),
   cert: rule<string>(pemText, isPem),
   key: rule<string>(pemText, isPem),
   servername: nonEmpty,
@@ -40,6 +41,11 @@ const fetchClientRules: Rules<FetchClientOptions> = {
   requestTimeout: timeLimit,
 };
 
+/** Recognizes a server without options, so that the error can name what is missing. */
+function looksLikeServer(value: unknown): boolean {
+  return ["fetch", "listen", "addr"].some((member) => member in Object(value));
+}
+
 export function createFetchClient<OwnSender extends Sender>(
   given: FetchClientOptions | string,
   createSender: (options: FetchClientOptions, onPrepared: () => void) => OwnSender,
@@ -50,6 +56,7 @@ export function createFetchClient<OwnSender extends Sender>(
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners, platform);
   const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.suspend());
+
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const sender: OwnSender = createSender(options, () => watches.checkIdle());
   const context = {
@@ -59,17 +66,21 @@ export function createFetchClient<OwnSender extends Sender>(
     plaintext,
     requestTimeout,
   };
+
   addParticipant(lifecycle, { end: () => watches.stop() });
   const fetchClient: FetchClient = {
     ...client,
     fetch: (input, init) => fetchService(context, input, init),
     pickEndpoint: (service, options) => pickEndpoint(context, service, options),
     watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
-    register: (first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) =>
-      second || ["fetch", "listen", "addr"].some((member) => member in Object(first))
-        ? registerHttpServer(transport, lifecycle, first as HttpServer, second)
-        : client.register(first as RegistrationOptions),
-    [Symbol.dispose]: () => void client.close(),
+    register(first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) {
+      if (second || looksLikeServer(first)) return registerHttpServer(transport, lifecycle, first as HttpServer, second);
+      return client.register(first as RegistrationOptions);
+    },
+    [Symbol.dispose]() {
+      void client.close();
+    },
   };
+
   return { client: fetchClient, context, sender };
 }

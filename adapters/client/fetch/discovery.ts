@@ -10,6 +10,8 @@ import type { BlockingQueryCache } from "./watches.ts";
 
 /** Calls of a service without instances share one explanation for this long. */
 const explanationAgeMax = 1000;
+/** Any text can be registered as an address, and one with "/" or "@" would change the URL. */
+const safeAddressPattern = /^[\w.:-]+$/;
 
 export interface TargetEndpoints {
   readonly healthy: readonly Endpoint[];
@@ -61,8 +63,13 @@ export class Discovery {
       query: { dc: Datacenter, filter: Subset?.Filter || undefined },
       shape(rows, previous) {
         const identity = list === "connect" ? (previous?.identity ?? chooseIdentity(rows, Service)) : undefined;
-        // Gateways and other spellings have no certificate for the name.
-        const fits = ({ Service }: Row) => (list === "connect" ? identityOf(Service) === identity : !Service.Connect?.Native);
+
+        const fits = ({ Service }: Row): boolean => {
+          // Gateways and other spellings have no certificate for the name.
+          if (list === "connect") return identityOf(Service) === identity;
+          return !Service.Connect?.Native;
+        };
+
         return {
           count: rows.length,
           identity,
@@ -85,12 +92,15 @@ export class Discovery {
 
   /** Says why a target has no healthy instance. */
   async explain(target: Target, instances: TargetEndpoints, list: "service" | "connect"): Promise<ConsulError> {
-    const last = instances.explanation;
     if (instances.count > 0) return new ConsulError("no-instance", `The service "${target.Service}" has no healthy instance`);
-    // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
-    const isRecent = last && performance.now() - last.at < explanationAgeMax;
-    const recentError = isRecent && (await waitAtMost(last.error, explanationAgeMax).catch((error: unknown) => error));
-    if (recentError instanceof ConsulError) return recentError;
+
+    const last = instances.explanation;
+    if (last && performance.now() - last.at < explanationAgeMax) {
+      // In a Worker, the promise of a request that has ended never settles, or workerd rejects it.
+      const recentError = await waitAtMost(last.error, explanationAgeMax).catch((error: unknown) => error);
+      if (recentError instanceof ConsulError) return recentError;
+    }
+
     instances.explanation = { at: performance.now(), error: this.#explainEmpty(target, list) };
     return instances.explanation.error;
   }
@@ -99,7 +109,9 @@ export class Discovery {
   async #explainEmpty({ Service: name, Datacenter: dc, Subset }: Target, list: string): Promise<ConsulError> {
     const get = <Body>(path: string) => this.#transport.send<Body>(path, { query: { dc } });
     const names = Object.keys(await get<object>("/v1/catalog/services"));
-    if (!names.some((each) => sameName(each, name))) {
+    const isListed = names.some((each) => sameName(each, name));
+
+    if (!isListed) {
       // This read needs service:read, and is refused without it.
       await get(pathTo("/v1/config/service-defaults/", name)).catch((error: ConsulError) => {
         if (error.status !== 404 && !lacksConnect(error)) throw error;
@@ -107,9 +119,15 @@ export class Discovery {
       const advice = name.includes(".") ? ". Leave out the domain, or use the global fetch for a host name" : "";
       return new ConsulError("unknown-service", `No service "${name}" is registered${advice}`);
     }
-    if ((await get<readonly Row[]>(pathTo("/v1/health/service/", name))).length === 0)
+
+    const visibleRows = await get<readonly Row[]>(pathTo("/v1/health/service/", name));
+    if (visibleRows.length === 0) {
       return new ConsulError("refused", `The token may not see the instances of "${name}". Give it node:read for their nodes`);
-    const where = `${Subset?.Filter ? ` in the subset ${Subset.Filter}` : ""}${list === "connect" ? " in the mesh" : ""}`;
+    }
+
+    let where = "";
+    if (Subset?.Filter) where += ` in the subset ${Subset.Filter}`;
+    if (list === "connect") where += " in the mesh";
     const advice = list === "connect" ? '. The token needs service:read for sidecars. Without TLS, list it in "plaintext"' : "";
     return new ConsulError("no-instance", `The service "${name}" has no healthy instance${where}${advice}`);
   }
@@ -126,29 +144,41 @@ function lacksConnect(error: unknown): boolean {
  * The first choice stays, so that a later registration cannot change whom a client trusts.
  */
 function chooseIdentity(rows: readonly Row[], name: string): string | undefined {
-  return [name, foldCase(name)].find((spelling) => rows.some(({ Service }) => identityOf(Service) === spelling));
+  const isRegistered = (spelling: string) => rows.some(({ Service }) => identityOf(Service) === spelling);
+  return [name, foldCase(name)].find(isRegistered);
 }
 
 function identityOf({ Proxy: proxy, Service }: Row["Service"]): string {
   return proxy?.DestinationServiceName || Service;
 }
 
+/** Returns 0 for an instance that must get no calls. */
+function weightOf({ Service, Checks }: Row, target: Target): number {
+  const hasStatus = (status: string) => Checks?.some(({ Status }) => Status === status);
+  const { Passing = 1, Warning = 1 } = Service.Weights ?? {};
+
+  if (hasStatus("critical") || hasStatus("maintenance")) return 0;
+  if (hasStatus("warning")) return target.Subset?.OnlyPassing ? 0 : Warning;
+  return Passing;
+}
+
 /** An instance that stays in the list keeps its failures and its running requests. */
 function endpointsOf(rows: readonly Row[], target: Target, previous: readonly Endpoint[] = []): Endpoint[] {
   const known = new Map(previous.map((endpoint) => [endpoint.host, endpoint]));
   const endpoints = new Map<string, Endpoint>();
-  for (const { Node, Service, Checks } of rows) {
-    const worst = ["critical", "maintenance", "warning"].find((status) => Checks?.some(({ Status }) => Status === status));
-    const { Passing = 1, Warning = 1 } = Service.Weights ?? {};
-    const weight = worst === undefined ? Passing : worst === "warning" && !target.Subset?.OnlyPassing ? Warning : 0;
+  for (const row of rows) {
+    const { Node, Service } = row;
+    const weight = weightOf(row, target);
     const address = Service.Address || Node.Address;
-    // Any text can be registered as an address, and one with "/" or "@" would change the URL.
-    if (!(weight > 0 && Service.Port && /^[\w.:-]+$/.test(address))) continue;
+    const isUsable = weight > 0 && safeAddressPattern.test(address);
+    if (!isUsable || !Service.Port) continue;
+
     const fresh = new Endpoint(address, Service.Port, target.Datacenter ?? Node.Datacenter);
     const endpoint = known.get(fresh.host) ?? fresh;
     endpoint.weight = weight;
     endpoint.meta = Service.Meta ?? {};
     endpoints.set(endpoint.host, endpoint);
   }
+
   return [...endpoints.values()];
 }

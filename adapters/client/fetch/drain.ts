@@ -40,40 +40,55 @@ const managedServers = singleton("servers", new WeakMap<object, ManagedServer>()
 export function manageServer(server: StoppableServer): ManagedServer {
   const known = managedServers.get(server);
   if (known) return known;
+
   const owners = new Set<Lifecycle>();
   let closing: Promise<unknown> | undefined;
   let draining: Promise<unknown> | undefined;
+
   const managed: ManagedServer = {
     isClosing: false,
     async close() {
       managed.isClosing = true;
       closing ??= Promise.all([...owners].map((lifecycle) => closeServer(lifecycle, server)));
       await closing;
+
       // Without an owner, no shutdown has stopped the server.
       if (!draining) await drain();
     },
     attach(lifecycle) {
       if (owners.has(lifecycle)) return () => {};
+
       const detach = (): void => {
         owners.delete(lifecycle);
         remove();
       };
+
       const prepare = (): void => {
         managed.isClosing = true;
         steps.prepare?.();
       };
+
       const remove = addParticipant(lifecycle, { ...steps, server, prepare, drain, end: detach });
       owners.add(lifecycle);
       return detach;
     },
   };
+
   const steps = server.prependListener ? interceptNodeServer(server, managed) : interceptNativeServer(server, managed);
-  const drain = () => (draining ??= Promise.resolve(steps.drain()));
+
+  function drain(): Promise<unknown> {
+    draining ??= Promise.resolve(steps.drain());
+    return draining;
+  }
+
+  // A server that listens again after it was closed can be closed again.
   server.prependListener?.("listening", () => {
     if (!draining) return;
-    closing = draining = undefined;
+    closing = undefined;
+    draining = undefined;
     managed.isClosing = false;
   });
+
   Object.assign(server, { [Symbol.asyncDispose]: managed.close });
   managedServers.set(server, managed);
   return managed;
@@ -83,20 +98,29 @@ export function manageServer(server: StoppableServer): ManagedServer {
 function closeServer(lifecycle: Lifecycle, server: object): Promise<void> {
   const registrations = [...lifecycle.participants].filter((each) => each.deregister);
   const isLast = registrations.length > 0 && registrations.every((each) => managedServers.get(each.server!)?.isClosing);
-  return isLast || lifecycle.closing ? closeClient(lifecycle) : shutDown([lifecycle], server);
+  if (isLast || lifecycle.closing) return closeClient(lifecycle);
+  return shutDown([lifecycle], server);
 }
 
 function interceptNativeServer(server: StoppableServer, managed: ManagedServer): ServerSteps {
   const method = server.shutdown ? "shutdown" : "stop";
   const stop = server[method]!.bind(server);
   let isForced: unknown;
+
   server[method] = (force) => {
     isForced ||= force;
     return managed.close();
   };
+
   // The `signal` of Deno.serve stops the server without a call of `shutdown`.
   server.finished?.then(managed.close, managed.close);
-  return { drain: () => stop(isForced), abort: () => void (method === "stop" && stop(true)) };
+  return {
+    drain: () => stop(isForced),
+    abort() {
+      // Only Bun's server can be forced to close its connections.
+      if (method === "stop") stop(true);
+    },
+  };
 }
 
 function interceptNodeServer(server: StoppableServer, managed: ManagedServer): ServerSteps {
@@ -104,24 +128,37 @@ function interceptNodeServer(server: StoppableServer, managed: ManagedServer): S
   const sockets = trackOpen<{ destroy(): void }>(server, "connection");
   const sessions = trackOpen<{ close(): void }>(server, "session");
   const responses = new Set<ServerResponse>();
-  const disableKeepAlive = (response: ServerResponse) => response.headersSent || response.setHeader("Connection", "close");
+
   // A first listener would switch a server of node:http2 to its compatibility API.
-  if (server.listenerCount!("request") > 0)
+  if (server.listenerCount!("request") > 0) {
     server.prependListener!("request", ({ httpVersionMajor }: ServerResponse["req"], response: ServerResponse) => {
       if (httpVersionMajor > 1) return;
-      if (managed.isClosing) disableKeepAlive(response);
-      else responses.add(response.on("close", () => responses.delete(response)));
+
+      if (managed.isClosing) {
+        disableKeepAlive(response);
+      } else {
+        response.on("close", () => responses.delete(response));
+        responses.add(response);
+      }
     });
+  }
 
   server.close = (callback) => {
     void managed.close().then(() => (callback as Method | undefined)?.());
     return server;
   };
+
   // Programs call these right after `close()`, while callers still use the connections.
   const deferred = new Set<Method>();
   for (const [name, method] of Object.entries({ closeIdleConnections, closeAllConnections })) {
-    const replacement = () => void (managed.isClosing && server.listening ? deferred.add(method!) : method!.call(server));
-    if (method) Object.assign(server, { [name]: replacement });
+    if (!method) continue;
+
+    const replacement = (): void => {
+      if (managed.isClosing && server.listening) deferred.add(method);
+      else method.call(server);
+    };
+
+    Object.assign(server, { [name]: replacement });
   }
 
   let sweeping: ReturnType<typeof setInterval> | undefined;
@@ -139,10 +176,14 @@ function interceptNodeServer(server: StoppableServer, managed: ManagedServer): S
     abort() {
       clearInterval(sweeping);
       closeAllConnections?.call(server);
-      // That leaves out WebSockets and HTTP/2.
+      // `closeAllConnections` leaves out WebSockets and HTTP/2.
       for (const socket of sockets) socket.destroy();
     },
   };
+}
+
+function disableKeepAlive(response: ServerResponse): void {
+  if (!response.headersSent) response.setHeader("Connection", "close");
 }
 
 function trackOpen<Item>(server: StoppableServer, event: string): Set<Item> {
@@ -151,5 +192,6 @@ function trackOpen<Item>(server: StoppableServer, event: string): Set<Item> {
     open.add(item);
     item.once("close", () => open.delete(item));
   });
+
   return open;
 }

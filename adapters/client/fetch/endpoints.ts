@@ -12,7 +12,7 @@ import { serviceUrlOf } from "./service-url.ts";
 import type { EndpointOptions, ServiceEndpoint } from "./types.ts";
 import type { BlockingQueryCache } from "./watches.ts";
 
-/** A watch prefers other endpoints for this long to one that accepted no connection. */
+/** A watch avoids an endpoint for this long after it has failed to accept a connection. */
 const avoidTime = 10_000;
 
 const endpointRules: Rules<EndpointOptions> = { signal: abortSignal };
@@ -23,7 +23,9 @@ interface WatchContext extends PickContext {
 }
 
 export async function pickEndpoint(context: PickContext, service: string, options?: EndpointOptions): Promise<ServiceEndpoint> {
-  return serviceEndpointOf(await pickFor(context, { request: requestOf(service, options), tried: [] }));
+  const request = requestOf(service, options);
+  const picked = await pickFor(context, { request, tried: [] });
+  return serviceEndpointOf(picked);
 }
 
 export function watchEndpoint(context: WatchContext, service: string, options?: EndpointOptions): Watch<ServiceEndpoint> {
@@ -38,28 +40,37 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
 
   function onReport(picked: PickResult, outcome: Outcome): void {
     if (picked !== current || outcome !== "connect-failure") return;
-    failure = { endpoint: picked.endpoint, at: performance.now(), count: failure ? failure.count + 1 : 0 };
+    const count = failure ? failure.count + 1 : 0;
+    failure = { endpoint: picked.endpoint, at: performance.now(), count };
     current = undefined;
   }
+
   function onError(error: unknown): undefined {
     if (!(error instanceof ConsulError) || error.code === "invalid" || error.code === "refused") throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
   }
+
   async function* endpoints(): Watch<ServiceEndpoint> {
     for (;;) {
       const { revision } = watches;
       if (failure && performance.now() - failure.at > avoidTime) failure = undefined;
       const preferred = current?.endpoint.host;
-      const picked = await pickFor(context, { request, tried: failure ? [failure.endpoint] : [], preferred }).catch(onError);
-      if (picked && (picked.endpoint.host !== preferred || lastError)) {
+      const tried = failure ? [failure.endpoint] : [];
+      const picked = await pickFor(context, { request, tried, preferred }).catch(onError);
+
+      const shouldReconnect = picked?.endpoint.host !== preferred || lastError !== undefined;
+      if (picked && shouldReconnect) {
         current = picked;
         lastError = undefined;
         yield serviceEndpointOf(picked, onReport);
       }
-      await (failure && !current ? backOff(failure.count, signal) : watches.waitForChange(revision, signal));
+
+      if (failure && !current) await backOff(failure.count, signal);
+      else await watches.waitForChange(revision, signal);
     }
   }
+
   return abortableWatch(transport, watching, endpoints());
 }
 
@@ -80,9 +91,11 @@ async function pickFor(
 
 function serviceEndpointOf(picked: PickResult, onReport?: (picked: PickResult, outcome: Outcome) => void): ServiceEndpoint {
   const { address, port, host, meta } = picked.endpoint;
+
   const report = (outcome: Outcome): void => {
     reportOutcome(picked, parseArgument(oneOf(...outcomes), outcome, "outcome"));
     onReport?.(picked, outcome);
   };
+
   return { service: picked.service, address, port, host, meta: { ...meta }, report };
 }

@@ -45,9 +45,9 @@ export async function pick(context: PickContext, pickRequest: PickRequest): Prom
   let untried: Candidates | undefined;
   let repeated: Candidates | undefined;
   let explain: (() => Promise<unknown>) | undefined;
+
   for (const target of plan.targets) {
-    const allowsPlaintext = context.plaintext.some((name) => sameName(name, target.Service));
-    const isMutual = context.as !== undefined && (request.url.protocol === "https:" || !allowsPlaintext);
+    const isMutual = needsMutualTls(context, request, target);
     let instances: TargetEndpoints;
     try {
       instances = await instancesOf(context.discovery, target, isMutual);
@@ -56,18 +56,28 @@ export async function pick(context: PickContext, pickRequest: PickRequest): Prom
       explain ??= async () => error;
       continue;
     }
+
     const { healthy, identity: service = target.Service } = instances;
     const candidatesOf = (endpoints: readonly Endpoint[]) =>
       endpoints.length > 0 ? { service, isMutual, instances, endpoints } : undefined;
     const available = candidatesOf(availableEndpoints(healthy, tried));
     if (available) return pickAmong(available, pickRequest);
+
     untried ??= candidatesOf(healthy.filter((endpoint) => !tried.includes(endpoint)));
-    repeated ??= candidatesOf(healthy.filter(({ isUnreachable }) => !isUnreachable)) ?? candidatesOf(healthy);
+    const reachable = healthy.filter(({ isUnreachable }) => !isUnreachable);
+    repeated ??= candidatesOf(reachable) ?? candidatesOf(healthy);
     explain ??= () => context.discovery.explain(target, instances, isMutual ? "connect" : "service");
   }
+
   const fallback = untried ?? repeated;
   if (!fallback) throw await explain?.();
   return pickAmong(fallback, pickRequest);
+}
+
+function needsMutualTls({ as, plaintext }: PickContext, { url }: RoutedRequest, target: Target): boolean {
+  if (as === undefined) return false;
+  const allowsPlaintext = plaintext.some((name) => sameName(name, target.Service));
+  return url.protocol === "https:" || !allowsPlaintext;
 }
 
 export function reportOutcome({ service, endpoint, instances }: PickResult, outcome: Outcome): void {
@@ -90,8 +100,13 @@ function pickAmong(
   const { url, headers } = request;
   const kept = preferred === undefined ? undefined : endpoints.find(({ host }) => host === preferred);
   const endpoint = kept ?? pickByPolicy(endpoints, plan.balancer?.Policy, hashKeyOf(plan.balancer, url, headers));
+
   const { scheme, protocol } = endpoint.meta;
-  const security = isMutual ? "mutual-tls" : url.protocol === "https:" || scheme === "https" ? "tls" : "none";
+  let security: Destination["security"] = "none";
+  if (isMutual) security = "mutual-tls";
+  else if (url.protocol === "https:" || scheme === "https") security = "tls";
+
+  // The instance's metadata overrides the protocol of its service.
   const isHttp2 = plan.isHttp2 ? protocol !== "http" : protocol === "http2";
   return { service, endpoint, instances, security, isHttp2, connectTimeout: plan.connectTimeout };
 }
@@ -100,9 +115,12 @@ async function instancesOf(discovery: Discovery, target: Target, isMutual: boole
   const { Service, Peer } = target;
   if (Peer) throw new ConsulError("unavailable", `"${Service}" is in the peer "${Peer}", and calls cannot pass mesh gateways`);
   if (isMutual) return discovery.instances(target, "connect");
+
   const lookups = [discovery.instances(target, "service"), discovery.isInMesh(target)] as const;
-  const [instances, isInMesh] = lookups.some((lookup) => lookup instanceof Promise) ? await Promise.all(lookups) : lookups;
+  const mustWait = lookups.some((lookup) => lookup instanceof Promise);
+  const [instances, isInMesh] = mustWait ? await Promise.all(lookups) : lookups;
   if (!isInMesh) return instances;
+
   const advice = 'Give createClient the option "as", on Node, Bun or Deno, and do not list the service in "plaintext"';
   throw new ConsulError("invalid", `"${Service}" is in the mesh. ${advice}`);
 }

@@ -14,7 +14,10 @@ const requestsBySignal = new WeakMap<AbortSignal, Request>();
 const nativeSignals = new WeakMap<AbortSignal, AbortSignal>();
 
 const requestMembers = ["method", "headers", "signal", "redirect", "integrity", "credentials"] as const;
-/** The others concern only browsers. An incoming `Request` has values that `fetch` refuses. */
+/**
+ * The further members concern only browsers. They are not copied from a `Request`, because an
+ * incoming one has values that `fetch` refuses.
+ */
 const initMembers = [...requestMembers, "cache", "keepalive", "mode", "priority", "referrer", "referrerPolicy"] as const;
 
 const initRule = rule<RequestInit>("an object", (value) => value === Object(value));
@@ -29,42 +32,66 @@ export function hrefOf(input: string | URL | Request): string {
 export async function toRequestInit(input: string | URL | Request, given?: RequestInit | null): Promise<RequestInit> {
   const options = parseArgument(initRule, given ?? {}, "options");
   const sources = isRequest(input) ? [input, options] : [options];
-  const members: Record<string, unknown> = { method: "GET", redirect: "follow", duplex: "half" };
-  for (const source of sources) {
-    for (const name of isRequest(source) ? requestMembers : initMembers)
-      if ((source as RequestInit)[name] !== undefined) members[name] = (source as RequestInit)[name];
-    if (isRequest(source) && source.signal) requestsBySignal.set(source.signal, source);
-  }
-  const init: RequestInit = members;
+  const init = mergeMembers(sources);
   parseArgument(redirectRule, init.redirect, "options.redirect");
   init.method = `${init.method}`.toUpperCase();
+
   // Bun forgets the Content-Type of a form if its body is read first.
   if (init.headers) init.headers = copyHeaders(init.headers);
   if (init.signal) init.signal = nativeSignalOf(init.signal);
-  const source = isRequest(options) || (options.body ?? null) !== null ? options : sources[0]!;
+
+  const source = isRequest(options) || hasBody(options) ? options : sources[0]!;
   if (isRequest(source)) init.body = await bodyOf(source);
-  else if ((source.body ?? null) !== null) init.body = await normalizeBody(source.body);
-  if ((init.body ?? null) !== null && /^(GET|HEAD)$/.test(init.method))
-    throw new TypeError(`A ${init.method} cannot have a body`);
+  else if (hasBody(source)) init.body = await normalizeBody(source.body);
+
+  const forbidsBody = init.method === "GET" || init.method === "HEAD";
+  if (hasBody(init) && forbidsBody) throw new TypeError(`A ${init.method} cannot have a body`);
   return init;
+}
+
+/** Copies all members but the body. Those of a later source replace those of an earlier one. */
+function mergeMembers(sources: readonly (Request | RequestInit)[]): RequestInit {
+  const members: Record<string, unknown> = { method: "GET", redirect: "follow", duplex: "half" };
+  for (const source of sources) {
+    const names = isRequest(source) ? requestMembers : initMembers;
+    for (const name of names) {
+      const value = (source as RequestInit)[name];
+      if (value !== undefined) members[name] = value;
+    }
+
+    if (isRequest(source) && source.signal) requestsBySignal.set(source.signal, source);
+  }
+
+  return members;
+}
+
+function hasBody({ body }: RequestInit): boolean {
+  return body !== undefined && body !== null;
 }
 
 /** The `Headers` of Deno would join cookies with a comma. */
 function copyHeaders(given: HeadersInit): Headers {
   const headers = new Headers(given);
   if (!headers.has("cookie")) return headers;
-  const cookies = (Array.isArray(given) ? given : Object.entries(given)).filter(([name]) => /^cookie$/i.test(name));
+
+  const pairs = Array.isArray(given) ? given : Object.entries(given);
+  const cookies = pairs.filter(([name]) => `${name}`.toLowerCase() === "cookie");
   if (cookies.length > 1) headers.set("cookie", cookies.map(([, value]) => value).join("; "));
   return headers;
 }
 
 function isRequest(value: unknown): value is Request {
-  return typeof (value as Request | undefined)?.clone === "function" && typeof (value as Request).url === "string";
+  const request = value as Request | undefined;
+  return typeof request?.clone === "function" && typeof request.url === "string";
 }
 
 function nativeSignalOf(given: AbortSignal): AbortSignal {
   if (given instanceof AbortSignal) return given;
-  const signal = nativeSignals.get(given) ?? linkedAbortController(parseArgument(signalRule, given, "options.signal")).signal;
+
+  const known = nativeSignals.get(given);
+  if (known) return known;
+
+  const { signal } = linkedAbortController(parseArgument(signalRule, given, "options.signal"));
   nativeSignals.set(given, signal);
   return signal;
 }
@@ -72,8 +99,10 @@ function nativeSignalOf(given: AbortSignal): AbortSignal {
 async function bodyOf(request: Request): Promise<BodyInit | null> {
   if (request.bodyUsed) throw usedBodyError();
   if (request.body === null || request.method === "GET" || request.method === "HEAD") return null;
+
   // Firefox and some polyfills lack `body`.
-  const body = await normalizeBody(fromLegacyStream(request.body) ?? request.body ?? (await request.arrayBuffer()));
+  const source = fromLegacyStream(request.body) ?? request.body ?? (await request.arrayBuffer());
+  const body = await normalizeBody(source);
   return body instanceof ReadableStream ? bufferIfShort(body) : body;
 }
 
@@ -83,13 +112,18 @@ async function bufferIfShort(body: ReadableStream<Uint8Array<ArrayBuffer>>): Pro
   const pieces: Uint8Array<ArrayBuffer>[] = [];
   const deadline = performance.now() + replayWaitMax;
   let reading = reader.read();
-  for (let bytes = 0; ; reading = reader.read()) {
+  let bytes = 0;
+
+  for (;;) {
     const item = await waitAtMost(reading, deadline - performance.now());
     if (item?.done) return new Uint8Array(await new Blob(pieces).arrayBuffer());
     if (!item || bytes > replayBytesMax) break;
+
     pieces.push(item.value);
     bytes += item.value.length;
+    reading = reader.read();
   }
+
   return new ReadableStream({
     async start(queue) {
       for (const piece of pieces) queue.enqueue(piece);

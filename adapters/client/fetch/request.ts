@@ -30,34 +30,39 @@ export async function fetchService(context: FetchContext, input: string | URL | 
   let hop: Hop = { kind: "service", url: serviceUrlOf(hrefOf(input)) };
   const timeout = requestTimeoutOf(given ?? {});
   let { integrity, ...init } = await toRequestInit(input, given);
+
   for (let redirects = 0; redirects <= redirectsMax; redirects++) {
     const { response, picked }: HopResult = await (hop.kind === "service"
       ? sendToService(context, hop, init, timeout)
       : sendToHost(hop.url, init, timeout ?? context.requestTimeout));
     enforceRedirectMode(response, init, hop.url.origin);
     const { status, headers } = response;
-    if (!isRedirect(status) || init.redirect === "manual" || !headers.has("location")) {
+    const shouldFollow = isRedirect(status) && init.redirect !== "manual" && headers.has("location");
+
+    if (!shouldFollow) {
       if (integrity) await verifyIntegrity(response, `${integrity}`);
-      // A browser has dealt with the redirect itself.
-      if (response.redirected || status === 0) return response;
-      const fields = hop.kind === "service" && ({ url: formatServiceUrl(hop.url), type: "basic" } as const);
-      return withFields(response, { ...fields, redirected: redirects > 0 });
+      return asFinalResponse(response, hop, redirects > 0);
     }
+
     response.body?.cancel().catch(() => {});
     hop = nextHop(hop, headers.get("location")!, picked);
     init = redirectedInit(init, status, hop);
   }
+
   throw new TypeError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
 }
 
-/** Like every option of ours, it may be written in snake_case. */
-function requestTimeoutOf({
-  request_timeout,
-  requestTimeout = request_timeout,
-}: {
-  request_timeout?: unknown;
-  requestTimeout?: unknown;
-}): number | undefined {
+/** Gives the response the URL of the service, instead of that of the instance. */
+function asFinalResponse(response: Response, hop: Hop, redirected: boolean): Response {
+  const isRedirectedByBrowser = response.redirected || response.status === 0;
+  if (isRedirectedByBrowser) return response;
+  if (hop.kind === "external") return withFields(response, { redirected });
+  return withFields(response, { url: formatServiceUrl(hop.url), type: "basic", redirected });
+}
+
+/** Like every other option, it may also be written in snake_case. */
+function requestTimeoutOf(given: { request_timeout?: unknown; requestTimeout?: unknown }): number | undefined {
+  const { requestTimeout = given.request_timeout } = given;
   return requestTimeout === undefined ? undefined : parseArgument(timeLimit, requestTimeout, "options.requestTimeout");
 }
 
@@ -75,10 +80,12 @@ async function sendToService(
   const path = (plan.path ?? url.pathname) + url.search;
   const sent = changes.length > 0 ? { ...init, headers: applyHeaderModifiers(headers, changes, "RequestHeaders") } : init;
   const call = new Call(context, request, plan, timeout ?? (plan.timeout || context.requestTimeout));
-  const send = async (picked: PickResult, left: number) => ({
-    picked,
-    response: await context.sender.send(picked, path, sent, left),
-  });
+
+  const send = async (picked: PickResult, timeLeft: number) => {
+    const response = await context.sender.send(picked, path, sent, timeLeft);
+    return { picked, response };
+  };
+
   for (;;) {
     const { picked, response } = await call.attempt(send);
     call.reportStatus(response.status);
@@ -86,12 +93,18 @@ async function sendToService(
       response.body?.cancel().catch(() => {});
       continue;
     }
-    if (!response.headers.has("location") && !changes.some(({ ResponseHeaders }) => ResponseHeaders)) return { picked, response };
+
+    const mayChangeHeaders = response.headers.has("location") || changes.some(({ ResponseHeaders }) => ResponseHeaders);
+    if (!mayChangeHeaders) return { picked, response };
+
     const changed = applyHeaderModifiers(response.headers, changes, "ResponseHeaders");
     const location = changed.get("location");
+
     // A proxy sends the Host of its own caller, and must pass a `Location` with that host on.
-    const chosenHost = init.redirect === "follow" && isRedirect(response.status) && new Headers(sent.headers).get("host");
-    const host = chosenHost || (picked.security === "tls" ? context.sender.servername : undefined);
+    const willFollow = init.redirect === "follow" && isRedirect(response.status);
+    const chosenHost = willFollow ? new Headers(sent.headers).get("host") : undefined;
+    const defaultHost = picked.security === "tls" ? context.sender.servername : undefined;
+    const host = chosenHost || defaultHost;
     if (location) changed.set("location", rewriteLocation(location, url, picked, host));
     return { picked, response: withHeaders(response, changed) };
   }
@@ -111,6 +124,7 @@ async function sendToHost(url: URL, init: RequestInit, timeout: number): Promise
 
 function isRetryableStatus({ destination }: RoutePlan, status: number): boolean {
   if (!destination) return false;
+
   const { RetryOn: conditions = [], RetryOnStatusCodes: statuses = [] } = destination;
   return (
     statuses.includes(status) ||

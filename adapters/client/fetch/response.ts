@@ -2,6 +2,9 @@
 
 export const statusesWithoutBody: readonly number[] = [204, 205, 304];
 
+/** The size of the hash in bits, and the digest in Base64. */
+const integrityPattern = /(?:^|\s)sha(256|384|512)-([\w+/-]*)/gi;
+
 type ResponseFields = Partial<Pick<Response, "url" | "redirected" | "status" | "type">>;
 
 /** Returns the response, or a copy, with these read-only fields. Its clones have them too. */
@@ -11,8 +14,11 @@ export function withFields(response: Response, fields: ResponseFields): Response
   if (hasFixedUrl) return withFields(withHeaders(response, response.headers), fields);
 
   const { clone } = response;
-  for (const [name, value] of Object.entries({ ...fields, clone: () => withFields(clone.call(response), fields) }))
+  const properties = { ...fields, clone: () => withFields(clone.call(response), fields) };
+  for (const [name, value] of Object.entries(properties)) {
     Object.defineProperty(response, name, { value, configurable: true, writable: true });
+  }
+
   return response;
 }
 
@@ -23,16 +29,21 @@ export function withHeaders({ body, status, statusText, url, redirected }: Respo
     statusText,
     headers,
   });
+
   return withFields(copy, { status, url, redirected });
 }
 
 /** Subresource Integrity: one digest of the strongest algorithm that is listed must match. */
 export async function verifyIntegrity(response: Response, integrity: string): Promise<void> {
-  const listed = [...integrity.matchAll(/(?:^|\s)sha(256|384|512)-([\w+/-]*)/gi)];
+  const listed = [...integrity.matchAll(integrityPattern)];
   if (listed.length === 0) return;
+
   const bits = Math.max(...listed.map(([, size]) => Number(size)));
-  const digest = await crypto.subtle.digest(`SHA-${bits}`, await response.clone().arrayBuffer());
+  const content = await response.clone().arrayBuffer();
+  const digest = await crypto.subtle.digest(`SHA-${bits}`, content);
   const actual = btoa(String.fromCharCode(...new Uint8Array(digest))).replaceAll("=", "");
-  if (!listed.some(([, , expected]) => expected!.replaceAll("-", "+").replaceAll("_", "/") === actual))
-    throw new TypeError("The body of the response does not match options.integrity");
+
+  // A digest may also be written in the URL-safe alphabet.
+  const expected = listed.map(([, , text]) => text!.replaceAll("-", "+").replaceAll("_", "/"));
+  if (!expected.includes(actual)) throw new TypeError("The body of the response does not match options.integrity");
 }

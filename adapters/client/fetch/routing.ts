@@ -10,6 +10,7 @@ import type { ServiceUrl } from "./service-url.ts";
 /** Steps of this size spread any run of requests evenly over the weights of a splitter. */
 const goldenRatio = (Math.sqrt(5) - 1) / 2;
 const connectTimeoutDefault = 5000;
+const dotSegmentPattern = /\/(\.|%2e){1,2}(\/|$)/i;
 
 interface Changes {
   readonly RequestHeaders?: HeaderModifiers;
@@ -56,64 +57,99 @@ export function defaultRouter(name: string): Router {
 
 export function routerFromChain(chain: DiscoveryChain): Router {
   const compiled = new Map<string, Router>();
-  const at = (name: string): Router => {
-    if (!compiled.has(name)) compiled.set(name, compileNode(chain, chain.Nodes[name]!, at));
+
+  const routerAt = (name: string): Router => {
+    if (!compiled.has(name)) compiled.set(name, compileNode(chain, chain.Nodes[name]!, routerAt));
     return compiled.get(name)!;
   };
-  return at(chain.StartNode);
+
+  return routerAt(chain.StartNode);
 }
 
-function compileNode(chain: DiscoveryChain, node: ChainNode, at: (name: string) => Router): Router {
+/** Returns the router that begins at the node with this name. */
+type RouterLookup = (name: string) => Router;
+type NodeOf<Type> = Extract<ChainNode, { readonly Type: Type }>;
+
+function compileNode(chain: DiscoveryChain, node: ChainNode, routerAt: RouterLookup): Router {
   switch (node.Type) {
-    case "resolver": {
-      const { Target, Failover, RequestTimeout, ConnectTimeout } = node.Resolver;
-      const targets = [Target, ...(Failover?.Targets ?? [])].map((id) => chain.Targets[id]!);
-      const connectTimeout = millisOf(ConnectTimeout) || connectTimeoutDefault;
-      const isHttp2 = chain.Protocol === "http2" || chain.Protocol === "grpc";
-      const timeout = millisOf(RequestTimeout);
-      const plan = { targets, balancer: node.LoadBalancer, isHttp2, timeout, connectTimeout, changes: [] };
-      return () => plan;
-    }
-    case "splitter": {
-      const splits = node.Splits.filter(({ Weight }) => Weight);
-      let total = 0;
-      const ends = splits.map(({ Weight = 0 }) => (total += Weight));
-      let position = Math.random();
-      return (request) => {
-        if (request.splitPosition === undefined) position = (position + goldenRatio) % 1;
-        const point = (request.splitPosition ?? position) * total;
-        const split = splits[ends.findIndex((end) => point < end)] ?? splits[0]!;
-        return { ...at(split.NextNode)(request), changes: changesOf(split.Definition) };
-      };
-    }
-    case "router": {
-      const routes = node.Routes.map(({ Definition: { Match, Destination }, NextNode }) => ({
-        http: Match?.HTTP ?? {},
-        matches: compileMatch(Match?.HTTP ?? {}),
-        destination: Destination,
-        timeout: millisOf(Destination?.RequestTimeout),
-        next: at(NextNode),
-      }));
-      return (request) => {
-        // The last route of a chain matches everything.
-        const { http, destination, timeout, next } = routes.find(({ matches }) => matches(request)) ?? routes.at(-1)!;
-        const plan = next(request);
-        const rewrite = destination?.PrefixRewrite;
-        const path = rewrite ? rewritten(request.url.pathname, http.PathExact || http.PathPrefix || "", rewrite) : undefined;
-        const changes = [...plan.changes, ...changesOf(destination as Changes | undefined)];
-        return { ...plan, destination, path, timeout: timeout || plan.timeout, changes };
-      };
-    }
+    case "resolver":
+      return compileResolver(chain, node);
+    case "splitter":
+      return compileSplitter(node, routerAt);
+    case "router":
+      return compileRoutes(node, routerAt);
     default:
       return unreachable(node);
   }
 }
 
-function rewritten(path: string, prefix: string, replacement: string): string {
-  const result = `${replacement[0] === "/" ? "" : "/"}${replacement}${path.slice(prefix.length)}`;
+function compileResolver(chain: DiscoveryChain, node: NodeOf<"resolver">): Router {
+  const { Target, Failover, RequestTimeout, ConnectTimeout } = node.Resolver;
+  const targetIds = [Target, ...(Failover?.Targets ?? [])];
+  const plan: RoutePlan = {
+    targets: targetIds.map((id) => chain.Targets[id]!),
+    balancer: node.LoadBalancer,
+    isHttp2: chain.Protocol === "http2" || chain.Protocol === "grpc",
+    timeout: millisOf(RequestTimeout),
+    connectTimeout: millisOf(ConnectTimeout) || connectTimeoutDefault,
+    changes: [],
+  };
+
+  return () => plan;
+}
+
+function compileSplitter(node: NodeOf<"splitter">, routerAt: RouterLookup): Router {
+  const splits = node.Splits.filter(({ Weight }) => Weight);
+
+  // Each split has a range between 0 and `total` that is as long as its weight.
+  const rangeEnds: number[] = [];
+  let total = 0;
+  for (const { Weight = 0 } of splits) {
+    total += Weight;
+    rangeEnds.push(total);
+  }
+
+  let position = Math.random();
+  return (request) => {
+    if (request.splitPosition === undefined) position = (position + goldenRatio) % 1;
+    const point = (request.splitPosition ?? position) * total;
+    const index = rangeEnds.findIndex((end) => point < end);
+    const split = splits[index] ?? splits[0]!;
+
+    const next = routerAt(split.NextNode);
+    return { ...next(request), changes: changesOf(split.Definition) };
+  };
+}
+
+function compileRoutes(node: NodeOf<"router">, routerAt: RouterLookup): Router {
+  const routes = node.Routes.map(({ Definition: { Match, Destination }, NextNode }) => ({
+    prefix: Match?.HTTP?.PathExact || Match?.HTTP?.PathPrefix || "",
+    matches: compileMatch(Match?.HTTP ?? {}),
+    destination: Destination,
+    timeout: millisOf(Destination?.RequestTimeout),
+    next: routerAt(NextNode),
+  }));
+
+  return (request) => {
+    // The last route of a chain matches everything.
+    const { prefix, destination, timeout, next } = routes.find(({ matches }) => matches(request)) ?? routes.at(-1)!;
+    const plan = next(request);
+
+    const replacement = destination?.PrefixRewrite;
+    const path = replacement ? rewritePrefix(request.url.pathname, prefix, replacement) : undefined;
+    const changes = [...plan.changes, ...changesOf(destination as Changes | undefined)];
+    return { ...plan, destination, path, timeout: timeout || plan.timeout, changes };
+  };
+}
+
+function rewritePrefix(path: string, prefix: string, replacement: string): string {
+  const newPrefix = replacement.startsWith("/") ? replacement : `/${replacement}`;
+  const result = newPrefix + path.slice(prefix.length);
+
   // "/public.." with the prefix "/public" would otherwise climb out of the replacement.
-  if (/\/(\.|%2e){1,2}(\/|$)/i.test(result))
+  if (dotSegmentPattern.test(result)) {
     throw new ConsulError("invalid", `PrefixRewrite turns the path "${path}" into one with a dot segment`);
+  }
   return result;
 }
 
@@ -123,25 +159,28 @@ function changesOf(definition: Changes | undefined): Changes[] {
 
 export function applyHeaderModifiers(given: HeadersInit | undefined, changes: readonly Changes[], side: keyof Changes): Headers {
   const headers = new Headers(given);
-  for (const { [side]: change } of changes) {
-    for (const name of change?.Remove ?? []) headers.delete(name);
-    for (const [name, value] of Object.entries(change?.Add ?? {})) headers.append(name, value);
-    for (const [name, value] of Object.entries(change?.Set ?? {})) headers.set(name, value);
+  for (const change of changes) {
+    const modifiers = change[side];
+    for (const name of modifiers?.Remove ?? []) headers.delete(name);
+    for (const [name, value] of Object.entries(modifiers?.Add ?? {})) headers.append(name, value);
+    for (const [name, value] of Object.entries(modifiers?.Set ?? {})) headers.set(name, value);
   }
+
   return headers;
 }
 
 function compileMatch(match: Match): (request: RoutedRequest) => boolean {
   const { PathExact = "", PathPrefix = "", PathRegex = "", CaseInsensitive, Methods, Header, QueryParam } = match;
   const fold = (text: string): string => (CaseInsensitive && !PathRegex ? text.toLowerCase() : text);
-  const path = compileValue({ Exact: fold(PathExact), Prefix: fold(PathPrefix), Regex: PathRegex });
-  const named = (list: readonly ValueMatch[] | undefined) =>
-    (list ?? []).map((each) => ({ name: each.Name ?? "", test: compileValue(each) }));
-  const headers = named(Header);
-  const parameters = named(QueryParam);
+  const matchesPath = compileValue({ Exact: fold(PathExact), Prefix: fold(PathPrefix), Regex: PathRegex });
+  const headers = compileNamedValues(Header);
+  const parameters = compileNamedValues(QueryParam);
+
   return (request) => {
     const { url, method } = request;
-    if (!path(fold(url.pathname)) || (Methods?.length && !Methods.includes(method))) return false;
+    if (!matchesPath(fold(url.pathname))) return false;
+    if (Methods?.length && !Methods.includes(method)) return false;
+
     return (
       parameters.every(({ name, test }) => test(url.searchParams.get(name))) &&
       headers.every(({ name, test }) => test(headerOf(request, name)))
@@ -149,25 +188,45 @@ function compileMatch(match: Match): (request: RoutedRequest) => boolean {
   };
 }
 
+function compileNamedValues(matches: readonly ValueMatch[] | undefined) {
+  return (matches ?? []).map((match) => ({ name: match.Name ?? "", test: compileValue(match) }));
+}
+
 /** Routes may name the pseudo-headers of HTTP/2, which `Headers` refuses. */
 function headerOf({ url, method, headers }: RoutedRequest, name: string): string | null {
-  if (name[0] !== ":") return new Headers(headers).get(name);
-  const scheme = url.protocol.slice(0, -1);
-  return { ":method": method, ":authority": url.service, ":path": url.pathname + url.search, ":scheme": scheme }[name] ?? null;
+  if (!name.startsWith(":")) return new Headers(headers).get(name);
+
+  const pseudoHeaders: Record<string, string> = {
+    ":method": method,
+    ":authority": url.service,
+    ":path": url.pathname + url.search,
+    ":scheme": url.protocol.slice(0, -1),
+  };
+
+  return pseudoHeaders[name] ?? null;
 }
 
 /** As in Envoy, a missing value satisfies only an inverted test of presence. */
-function compileValue({ Exact, Prefix, Suffix, Regex, Invert = false }: ValueMatch): (value: string | null) => boolean {
-  let test: (value: string) => boolean;
-  if (Exact) test = (value) => value === Exact;
-  else if (Prefix) test = (value) => value.startsWith(Prefix);
-  else if (Suffix) test = (value) => value.endsWith(Suffix);
-  else if (Regex) {
-    const compiled = compileRegex(`^(?:${Regex})$`);
-    if ("error" in compiled) throw new ConsulError("invalid", `A service-router has a bad expression: ${compiled.error}`);
-    test = (value) => compiled.regex.test(value);
-  } else return (value) => (value !== null) !== Invert;
-  return (value) => value !== null && test(value) !== Invert;
+function compileValue(match: ValueMatch): (value: string | null) => boolean {
+  const { Invert = false } = match;
+  const test = compileComparison(match);
+  return (value) => {
+    const isPresent = value !== null;
+    if (!test) return isPresent !== Invert;
+    return isPresent && test(value) !== Invert;
+  };
+}
+
+/** Returns undefined if the match only asks whether the value is present. */
+function compileComparison({ Exact, Prefix, Suffix, Regex }: ValueMatch): ((value: string) => boolean) | undefined {
+  if (Exact) return (value) => value === Exact;
+  if (Prefix) return (value) => value.startsWith(Prefix);
+  if (Suffix) return (value) => value.endsWith(Suffix);
+  if (!Regex) return undefined;
+
+  const compiled = compileRegex(`^(?:${Regex})$`);
+  if ("error" in compiled) throw new ConsulError("invalid", `A service-router has a bad expression: ${compiled.error}`);
+  return (value) => compiled.regex.test(value);
 }
 
 /** Consul gives some durations as text, and others in nanoseconds. */

@@ -40,10 +40,13 @@ export class AttemptError extends Error {
 /** For the runtimes that have only `fetch`. */
 export function createFetchSender({ as, tls }: FetchClientOptions): Sender {
   if (as || tls) throw new ConsulError("invalid", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
+
   return {
     suspend() {},
-    send: ({ endpoint, security }, path, init, timeout) =>
-      sendWithFetch(`${security === "none" ? "http" : "https"}://${endpoint.host}${path}`, init, timeout),
+    send({ endpoint, security }, path, init, timeout) {
+      const scheme = security === "none" ? "http" : "https";
+      return sendWithFetch(`${scheme}://${endpoint.host}${path}`, init, timeout);
+    },
   };
 }
 
@@ -58,9 +61,12 @@ export async function sendWithFetch(url: string, given: RequestInit, timeout: nu
   // The caller's signal must also reach the body, which is read after the call has returned.
   const signal = given.signal ? anySignal([given.signal, limit.signal]) : limit.signal;
   const init = { ...withNativeBody(given), signal };
+
   // A browser hides the target of a redirect, so only it can follow one. Its workers have no
   // `document`, and workerd imitates most of their other globals.
-  if (!("indexedDB" in globalThis)) init.redirect = "manual";
+  const isBrowser = "indexedDB" in globalThis;
+  if (!isBrowser) init.redirect = "manual";
+
   const expire = () => limit.abort(new AttemptError("timeout"));
   const timer = timeout > 0 ? setTimeout(expire, Math.min(timeout, delayMax)) : undefined;
   try {

@@ -31,7 +31,10 @@ interface AnyServer extends StoppableServer {
   listen?(at: object, done: (error?: unknown) => void): AnyServer;
 }
 
-/** An Express app does not know its server, nor a server its Fastify app. These channels tell. */
+/**
+ * An Express app does not know its server, and a server does not know its Fastify app. These maps
+ * learn both from diagnostics channels.
+ */
 const expressServers = new WeakMap<object, AnyServer>();
 const fastifyApps = new WeakMap<object, AnyServer>();
 diagnostics?.subscribe("tracing:net.server.listen:asyncStart", (message) => {
@@ -65,14 +68,19 @@ export async function registerHttpServer(
   const app = (fastifyApps.get(inner) ?? inner) as AnyServer;
   const { signals, ...options } = parseOptions(serverRules, given);
   const isExpress = typeof target === "function" && app.listen;
-  if (!(isExpress || isServer(app?.server ?? app)) || !options.name)
+  const isSupported = isExpress || isServer(app?.server ?? app);
+
+  if (!isSupported || !options.name) {
     throw new ConsulError(
       "invalid",
       "register needs a server or an app of Express, Fastify or NestJS, and { name }. For Hono, Koa or Next.js, pass the server that runs the app",
     );
+  }
+
   if (signals === false) Object.assign(lifecycle.options, { signals });
   const running = isExpress ? expressServers.get(app) : (app.server ?? app);
   const server = running ?? (await listen(app, options));
+
   // The server may be told to stop while it is being registered.
   const managed = manageServer(server);
   const detach = managed.attach(lifecycle);
@@ -81,9 +89,14 @@ export async function registerHttpServer(
     const close = app.close.bind(app);
     app.close = (...parameters) => managed.close().then(() => close(...parameters));
   }
+
   try {
     const bound = await boundOf(server, transport.timeout);
-    if (managed.isClosing) await managed.close().then(() => rejectAsClosed(lifecycle));
+    if (managed.isClosing) {
+      await managed.close();
+      await rejectAsClosed(lifecycle);
+    }
+
     const [ownCheck, checks] = splitChecks(options);
     const check = () => server.listening !== false && ownCheck?.();
     const meta = { ...protocolMetaOf(server), ...options.meta };
@@ -97,34 +110,53 @@ export async function registerHttpServer(
 }
 
 function isServer(server: AnyServer | undefined): boolean {
-  return typeof (server?.prependListener ? server.close : (server?.shutdown ?? server?.stop)) === "function";
+  const isNodeServer = Boolean(server?.prependListener);
+  const stop = isNodeServer ? server?.close : (server?.shutdown ?? server?.stop);
+  return typeof stop === "function";
 }
 
 function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptions): Promise<AnyServer> {
   // A second listener could expose an app that listens only on loopback.
-  if (mayHaveMissedServers && port === undefined)
+  if (mayHaveMissedServers && port === undefined) {
     throw new ConsulError("invalid", "register needs the result of app.listen(), or a port for the app to listen on");
+  }
+
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));
+
     // node:cluster gives all workers the same free port, even those of different apps under PM2.
-    const server = app.listen!({ host, port: port ?? 0, exclusive: !port }, (error) => (error ? fail(error) : resolve(server)));
+    const at = { host, port: port ?? 0, exclusive: !port };
+    const server = app.listen!(at, (error) => {
+      if (error) fail(error);
+      else resolve(server);
+    });
+
     server.once?.("error", fail);
   });
 }
 
 /** Leaves out the address of a server that listens on all, so that the agent's applies. */
 async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly address?: string; readonly port: number }> {
-  if (server.listening === false) await waitAtMost(new Promise((wake) => server.once?.("listening", wake)), timeout);
+  if (server.listening === false) {
+    const listening = new Promise((resolve) => server.once?.("listening", resolve));
+    await waitAtMost(listening, timeout);
+  }
+
   const bound = server.addr ?? (typeof server.address === "function" ? server.address() : server.address);
-  if (typeof bound !== "object" || !bound?.port)
+  if (typeof bound !== "object" || !bound?.port) {
     throw new ConsulError("invalid", "The server does not listen on a TCP port. Call listen() before register()");
+  }
+
   const address = bound.address ?? bound.hostname;
-  return { port: bound.port, ...(address && address !== "0.0.0.0" && address !== "::" && { address }) };
+  const isWildcard = !address || address === "0.0.0.0" || address === "::";
+  return isWildcard ? { port: bound.port } : { port: bound.port, address };
 }
 
 /** Tells callers how to reach a server that does not speak HTTP/1.1 in cleartext. */
 function protocolMetaOf(server: AnyServer): Record<string, string> {
-  if ("setSecureContext" in server || "ALPNProtocols" in server || server.url?.protocol === "https:") return { scheme: "https" };
-  return "updateSettings" in server ? { protocol: "http2" } : {};
+  const speaksTls = "setSecureContext" in server || "ALPNProtocols" in server || server.url?.protocol === "https:";
+  if (speaksTls) return { scheme: "https" };
+  const speaksHttp2 = "updateSettings" in server;
+  return speaksHttp2 ? { protocol: "http2" } : {};
 }

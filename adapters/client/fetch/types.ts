@@ -104,6 +104,7 @@ export interface FetchClient extends Client {
    * if (response.ok) console.log(await response.json());
    */
   readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
+
   /**
    * Picks an instance as `fetch` would, for a program that makes its own connections.
    *
@@ -112,6 +113,7 @@ export interface FetchClient extends Client {
    * const { address, port } = await consul.pickEndpoint("redis");
    */
   pickEndpoint(service: string, options?: EndpointOptions): Promise<ServiceEndpoint>;
+
   /**
    * Yields one instance, and another whenever the program should reconnect. While there is none, it
    * calls `onError` and waits.
@@ -121,8 +123,10 @@ export interface FetchClient extends Client {
    * for await (const { host } of consul.watchEndpoint("redis")) console.log(`Reconnect to ${host}`);
    */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
+
   /** Registers an instance without a server, as `register` of `proconsul/client` does. */
   register(options: RegistrationOptions): Promise<Registration>;
+
   /**
    * Registers a server, and makes it part of the graceful shutdown.
    *
@@ -135,6 +139,7 @@ export interface FetchClient extends Client {
    * await consul.register(server, { name: "web" });
    */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;
+
   /** Starts `close()`, and does not wait for it. */
   [Symbol.dispose](): void;
 }

@@ -16,7 +16,7 @@ const blockingMaxThrottled = 6;
 const throttleTime = 60_000;
 const closedConnectionCodes = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 const keptMax = 1024;
-/** A watch looks this often whether it is idle, which also shows that it is alive. */
+/** A watch checks this often whether it is idle. Each such tick also shows that it is alive. */
 const tickInterval = 500;
 /**
  * A watch that has not ticked for this long is replaced. A Worker's timers and connections end
@@ -39,7 +39,7 @@ interface Run {
   readonly startedAt: number;
   /** Resolves at the first answer or failure. */
   readonly firstResponse: Promise<void>;
-  hasHeard: boolean;
+  hasResponse: boolean;
   tickedAt: number;
 }
 
@@ -79,24 +79,34 @@ export class BlockingQueryCache {
   latest<Body, State>(key: string, source: () => WatchSource<Body, State>): State | Promise<State> {
     const entry = this.#entries.get(key) ?? this.#add(key);
     entry.usedAt = performance.now();
-    const isCurrent = entry.state !== undefined && entry.run?.hasHeard && entry.usedAt - entry.run.tickedAt < silenceMax;
+
+    const { run } = entry;
+    const isCurrent = entry.state !== undefined && run?.hasResponse && entry.usedAt - run.tickedAt < silenceMax;
     if (isCurrent) return entry.state as State;
+
     entry.waiters++;
-    return this.#refreshed(entry, source).finally(() => entry.waiters--);
+    return this.#refresh(entry, source).finally(() => entry.waiters--);
   }
 
-  async #refreshed<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
+  async #refresh<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
     const began = entry.usedAt;
-    // A run may fall silent, and workerd then rejects `firstResponse`. If another call replaces
-    // the run, this call waits for the new one.
-    for (let run: Run | undefined; !run?.hasHeard || (entry.run && entry.run !== run); ) {
-      run = isAlive(entry.run) ? entry.run! : this.#start(entry, source());
+    for (;;) {
+      const run = isAlive(entry.run) ? entry.run! : this.#start(entry, source());
       const { addresses, timeout } = this.#transport;
       const waitMax = entry.state === undefined ? timeout * addresses.length + tickInterval : refreshWaitMax;
-      const left = Math.min(began, run.startedAt) + waitMax - performance.now();
-      if (run.hasHeard || left <= 0) break;
-      await waitAtMost(run.firstResponse, Math.min(left, tickInterval)).catch(() => (run!.tickedAt = -Infinity));
+      const timeLeft = Math.min(began, run.startedAt) + waitMax - performance.now();
+      if (run.hasResponse || timeLeft <= 0) break;
+
+      await waitAtMost(run.firstResponse, Math.min(timeLeft, tickInterval)).catch(() => {
+        // workerd rejects the promise of a request that has ended, so the run is dead.
+        run.tickedAt = -Infinity;
+      });
+
+      // If another call has replaced the run, this call waits for the new one.
+      const isReplaced = entry.run !== undefined && entry.run !== run;
+      if (run.hasResponse && !isReplaced) break;
     }
+
     if (entry.state !== undefined) return entry.state as State;
     throw entry.failure ?? new ConsulError("unavailable", `The watch of ${source().path} ended without an answer`);
   }
@@ -104,6 +114,7 @@ export class BlockingQueryCache {
   /** Also resolves after a tick, so that a caller which reads again keeps its watches running. */
   async waitForChange(revision: number, signal: AbortSignal): Promise<void> {
     if (revision !== this.revision) return;
+
     const waiting = linkedAbortController(signal);
     this.#waiting.add(waiting);
     await pause(tickInterval, waiting.signal);
@@ -117,6 +128,7 @@ export class BlockingQueryCache {
       entry.usedAt = -Infinity;
       if (entry.waiters === 0) this.#end(entry);
     }
+
     this.checkIdle();
   }
 
@@ -125,14 +137,16 @@ export class BlockingQueryCache {
   }
 
   #add(key: string): Entry {
-    if (this.#entries.size >= keptMax) {
-      const [oldestKey, oldest] = [...this.#entries].reduce((a, b) => (b[1].usedAt < a[1].usedAt ? b : a));
-      if (oldest.waiters === 0) this.#end(oldest);
-      this.#entries.delete(oldestKey);
-    }
+    if (this.#entries.size >= keptMax) this.#evictLeastRecentlyUsed();
     const entry = { usedAt: 0, waiters: 0 };
     this.#entries.set(key, entry);
     return entry;
+  }
+
+  #evictLeastRecentlyUsed(): void {
+    const [key, entry] = [...this.#entries].reduce((oldest, next) => (next[1].usedAt < oldest[1].usedAt ? next : oldest));
+    if (entry.waiters === 0) this.#end(entry);
+    this.#entries.delete(key);
   }
 
   #end(entry: Entry): void {
@@ -149,26 +163,35 @@ export class BlockingQueryCache {
 
   #start<Body, State>(entry: Entry, source: WatchSource<Body, State>): Run {
     this.#end(entry);
-    for (const other of this.#blocking) if (!isAlive(other.run) && other.waiters === 0) this.#end(other);
+    for (const other of this.#blocking) {
+      if (!isAlive(other.run) && other.waiters === 0) this.#end(other);
+    }
+
     if (this.#blocking.size < this.#limit) this.#blocking.add(entry);
     this.#running.add(entry);
+
     let resolve!: () => void;
-    const firstResponse = new Promise<void>((settle) => (resolve = settle));
+    const firstResponse = new Promise<void>((settle) => {
+      resolve = settle;
+    });
+
     const run: Run = {
       controller: new AbortController(),
       startedAt: performance.now(),
       tickedAt: performance.now(),
       firstResponse,
-      hasHeard: false,
+      hasResponse: false,
     };
+
     entry.run = run;
     runDetached(() => {
       void this.#tick(entry, run);
       void this.#follow(entry, run.controller.signal, source, () => {
-        run.hasHeard = true;
+        run.hasResponse = true;
         resolve();
       });
     });
+
     return run;
   }
 
@@ -179,12 +202,15 @@ export class BlockingQueryCache {
         this.#end(entry);
         break;
       }
+
       run.tickedAt = performance.now();
       const isIdle = run.tickedAt - entry.usedAt >= this.#idleTimeout;
       const mayContinue = this.#blocking.has(entry) && this.#blocking.size <= this.#limit;
-      if (run.hasHeard ? isIdle || !mayContinue : entry.waiters === 0 && isIdle) this.#end(entry);
+      const shouldEnd = run.hasResponse ? isIdle || !mayContinue : isIdle && entry.waiters === 0;
+      if (shouldEnd) this.#end(entry);
       else await pause(tickInterval, run.controller.signal);
     }
+
     this.checkIdle();
   }
 
@@ -192,35 +218,39 @@ export class BlockingQueryCache {
     entry: Entry,
     signal: AbortSignal,
     source: WatchSource<Body, State>,
-    hear: () => void,
+    onResponse: () => void,
   ): Promise<void> {
     const report = (error: unknown): void => {
       const recovered = source.recover?.(error);
       if (recovered !== undefined) entry.state = recovered;
       else if (entry.state !== undefined) this.#transport.report(error);
       entry.failure = error;
-      const isFull = !entry.run?.hasHeard && isAgentFull(error as Failure);
+      const isFull = !entry.run?.hasResponse && isAgentFull(error as Failure);
       if (isFull) this.#throttledUntil = performance.now() + throttleTime;
+
       // A first call waits for the next attempt of a throttled watch.
-      if (entry.state !== undefined || !(isFull || (error as ConsulError).status === 429)) hear();
+      const isThrottled = isFull || (error as ConsulError).status === 429;
+      if (entry.state !== undefined || !isThrottled) onResponse();
     };
+
     const options = { signal, ...(source.query && { query: source.query }) };
     try {
-      for await (const body of watch({ ...this.#transport, report }, source.path, options, (body: Body) => body)) {
+      const bodies = watch({ ...this.#transport, report }, source.path, options, (body: Body) => body);
+      for await (const body of bodies) {
         entry.state = source.shape(body, entry.state as State | undefined);
-        hear();
+        onResponse();
         this.revision++;
         this.#waiting.forEach(abortIfAllowed);
         this.#waiting.clear();
         if (!this.#blocking.has(entry)) break;
       }
     } catch (error) {
-      // A token that has lost its right also loses what it has learned.
+      // A token that has lost its permission must not keep using the last answer.
       if (!isTemporary(error)) entry.state = undefined;
       entry.failure = error;
       if (!signal.aborted) this.#end(entry);
     } finally {
-      hear();
+      onResponse();
     }
   }
 }

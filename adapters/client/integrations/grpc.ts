@@ -33,36 +33,48 @@ interface Rpc {
   result?: Grpc.experimental.PickResult | undefined;
 }
 
+interface Connection {
+  readonly ready: Promise<Subchannel>;
+  usedAt: number;
+  close(): void;
+}
+
 /** By the `pickInformation` of a call, which is all that a picker learns about it. */
 const rpcs = new WeakMap<object, Rpc>();
 
 export function registerGrpcResolver(context: PickContext, module: object): void {
   const grpc = module as typeof Grpc;
-  if (!grpc?.experimental?.statusOrFromValue)
+  if (!grpc?.experimental?.statusOrFromValue) {
     throw new ConsulError("invalid", "registerGrpcResolver() needs the module @grpc/grpc-js, version 1.14 or later");
+  }
+
   const { registerResolver, registerLoadBalancerType, statusOrFromValue, CHANNEL_ARGS_CONFIG_SELECTOR_KEY } = grpc.experimental;
+
   class Config {
     static createFromJson = () => new Config();
     getLoadBalancerName = () => scheme;
     toJsonObject = () => ({ [scheme]: {} });
   }
+
   class Resolver {
     static getDefaultAuthority = ({ authority, path }: Grpc.experimental.GrpcUri) => authority || path;
     readonly updateResolution: () => void;
 
     constructor(target: Grpc.experimental.GrpcUri, listener: Grpc.experimental.ResolverListener, options: Grpc.ChannelOptions) {
       if (target.authority && target.path) throw new ConsulError("invalid", 'The target must look like "consul:///SERVICE"');
+
       const given = JSON.parse(options["grpc.service_config"] ?? "{}");
       const config = { methodConfig: [], ...given, loadBalancingConfig: [{ [scheme]: {} }] };
       const attributes = {
         [CHANNEL_ARGS_CONFIG_SELECTOR_KEY]: { invoke: (path: string) => callConfigOf(grpc, config, path), unref() {} },
       };
       const service = Resolver.getDefaultAuthority(target);
-      this.updateResolution = () =>
-        queueMicrotask(() => listener(statusOrFromValue([]), attributes, statusOrFromValue(config), service));
+      const resolve = () => listener(statusOrFromValue([]), attributes, statusOrFromValue(config), service);
+      this.updateResolution = () => queueMicrotask(resolve);
     }
     destroy(): void {}
   }
+
   registerLoadBalancerType(scheme, LoadBalancer.bind(undefined, grpc, context), Config);
   registerResolver(scheme, Resolver);
 }
@@ -72,28 +84,38 @@ function callConfigOf(grpc: typeof Grpc, config: Grpc.ServiceConfig, path: strin
   const rpc: Rpc = { path };
   const pickInformation = {};
   rpcs.set(pickInformation, rpc);
-  const named = (service = "", method = "") =>
-    config.methodConfig.find(({ name }) =>
-      name.some((each) => (each.service ?? "") === service && (each.method ?? "") === method),
-    );
-  const [, service, method] = path.split("/");
-  const { timeout, ...given } = named(service, method) ?? named(service) ?? named() ?? { name: [] };
+
+  const { timeout, ...given } = findMethodConfig(config, path) ?? { name: [] };
   const methodConfig = { ...given, timeout: typeof timeout === "string" ? grpc.experimental.parseDuration(timeout) : timeout };
+
   // A picker does not hear of a call that ends before it has started.
   const receiveTrailers = (status: Grpc.StatusObject) => {
     rpc.isEnded = true;
     rpc.call?.report("cancelled");
     return status;
   };
+
   const createFilter = () => Object.assign(Object.create(grpc.experimental.BaseFilter.prototype), { receiveTrailers });
   return { methodConfig, pickInformation, status: grpc.status.OK, dynamicFilterFactories: [{ createFilter }] };
+}
+
+/** Prefers the entry for the method to that for its service, and that to the default. */
+function findMethodConfig(config: Grpc.ServiceConfig, path: string): Grpc.MethodConfig | undefined {
+  function find(service = "", method = "") {
+    return config.methodConfig.find(({ name: names }) =>
+      names.some((name) => (name.service ?? "") === service && (name.method ?? "") === method),
+    );
+  }
+
+  const [, service, method] = path.split("/");
+  return find(service, method) ?? find(service) ?? find();
 }
 
 class LoadBalancer implements Grpc.experimental.LoadBalancer {
   readonly #grpc: typeof Grpc;
   readonly #context: PickContext;
   readonly #channel: Grpc.experimental.ChannelControlHelper;
-  readonly #connections = new Map<string, { readonly ready: Promise<Subchannel>; usedAt: number; close(): void }>();
+  readonly #connections = new Map<string, Connection>();
   #service = "";
   #options: Grpc.ChannelOptions = {};
   #state: keyof typeof Grpc.connectivityState = "IDLE";
@@ -145,6 +167,7 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
     const queued = { pickResultType: QUEUE, subchannel: null, status: null, onCallStarted: null, onCallEnded: null };
     rpc.result = queued;
     rpc.call?.report("cancelled");
+
     try {
       const url = serviceUrlOf(`http://${this.#service}`, rpc.path);
       const headers = Object.entries(metadata.getMap()).filter((pair): pair is [string, string] => typeof pair[1] === "string");
@@ -159,6 +182,7 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
       const failure = { code: status.UNAVAILABLE, details: `${error}`, metadata: new Metadata() };
       rpc.result = { ...queued, pickResultType: TRANSIENT_FAILURE, status: failure };
       this.#update("TRANSIENT_FAILURE");
+
       setTimeout(() => {
         rpc.result = undefined;
         this.#update(this.#state === "TRANSIENT_FAILURE" ? "IDLE" : this.#state);
@@ -170,6 +194,7 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
   #update(state: keyof typeof Grpc.connectivityState): void {
     if (this.#state !== "SHUTDOWN") this.#state = state;
     if (this.#isUpdating) return;
+
     this.#isUpdating = true;
     process.nextTick(() => {
       this.#isUpdating = false;
@@ -180,6 +205,7 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
   async #connect(destination: Destination): Promise<Subchannel> {
     refuseMutualTls(destination);
     if (this.#state === "SHUTDOWN") throw new ConsulError("unavailable", "The channel is closed");
+
     const { endpoint, connectTimeout } = destination;
     const connection = this.#connections.get(endpoint.host) ?? this.#open(endpoint);
     connection.usedAt = performance.now();
@@ -188,16 +214,21 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
     throw new AttemptError("connect-failure", `no connection within the ConnectTimeout of ${connectTimeout} ms`);
   }
 
-  #open({ address, port, host }: Destination["endpoint"]) {
-    for (const { usedAt, close } of this.#connections.values()) if (performance.now() - usedAt > unusedTimeMax) close();
+  #open({ address, port, host }: Destination["endpoint"]): Connection {
+    for (const { usedAt, close } of this.#connections.values()) {
+      if (performance.now() - usedAt > unusedTimeMax) close();
+    }
+
     const { CONNECTING, READY, IDLE } = this.#grpc.connectivityState;
     const subchannel = this.#channel.createSubchannel({ host: address, port }, this.#options);
     let onChange: Grpc.experimental.ConnectivityStateListener;
+
     const close = (): void => {
       this.#connections.delete(host);
       subchannel.removeConnectivityStateListener(onChange);
       subchannel.unref();
     };
+
     const ready = new Promise<Subchannel>((resolve, reject) => {
       onChange = (_subchannel, _previous, state, _keepalive, message) => {
         if (state === READY) return resolve(subchannel);
@@ -206,10 +237,12 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
         reject(new AttemptError("connect-failure", message));
       };
     });
+
     const connection = { ready, close, usedAt: 0 };
     this.#connections.set(host, connection);
     subchannel.ref();
     subchannel.addConnectivityStateListener(onChange!);
+
     // Channels share their subchannels, so this one may be in any state.
     const state = subchannel.getConnectivityState();
     if (state === IDLE) subchannel.startConnecting();

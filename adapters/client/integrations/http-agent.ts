@@ -54,9 +54,13 @@ export class ServiceAgent extends AgentBase {
   async #start({ method, path, headers }: RequestHead, options: AgentConnectOpts) {
     const { secureEndpoint, host, port } = options;
     const { ca, cert, pfx, checkServerIdentity: check = checkServerIdentity } = options as ConnectionOptions;
-    if (ca || cert || pfx || check !== checkServerIdentity)
+    const hasTlsOptions = ca || cert || pfx || check !== checkServerIdentity;
+    if (hasTlsOptions) {
       throw new ConsulError("invalid", 'A request by service name takes no TLS options. Give createClient the option "tls"');
-    const url = serviceUrlOf(`${secureEndpoint ? "https" : "http"}://${host}:${port}`, path);
+    }
+
+    const scheme = secureEndpoint ? "https" : "http";
+    const url = serviceUrlOf(`${scheme}://${host}:${port}`, path);
     const call = await startCall(this.#context, { url, method, headers });
     const connection = await call.attempt((destination) => this.#connections.acquireHttp1(destination));
     connection.socket.ref();
@@ -72,9 +76,12 @@ function reportEnd(request: ClientRequest, call: Call, connection: Http1Connecti
     call.reportStatus(response.statusCode!);
     if (request.listenerCount("response") === 0) response.resume();
   });
+
   if (request.listenerCount("upgrade") > 0) request.once("upgrade", () => call.reportStatus(101));
-  request.once(errorMonitor, ({ code }: { code?: string }) =>
-    call.report(networkErrorCode.test(`${code}`) ? "reset" : "cancelled"),
-  );
+  request.once(errorMonitor, ({ code }: { code?: string }) => {
+    const isNetworkError = networkErrorCode.test(`${code}`);
+    call.report(isNetworkError ? "reset" : "cancelled");
+  });
+
   request.once("close", () => call.report("cancelled"));
 }

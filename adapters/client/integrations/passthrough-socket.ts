@@ -25,6 +25,7 @@ type Start = (head: RequestHead) => Promise<{ readonly call: Call; readonly conn
 export function createPassthroughSocket(start: Start): Duplex {
   let socket: Socket | undefined;
   let cancel: (() => void) | undefined;
+
   async function connect(head: Buffer): Promise<void> {
     const { call, connection } = await start(parseHead(head));
     cancel = () => {
@@ -32,20 +33,29 @@ export function createPassthroughSocket(start: Start): Duplex {
       connection.close();
     };
     if (outer.destroyed) return cancel();
+
     socket = connection.socket;
     liftListenerLimit(socket);
-    socket.once("data", (first: Buffer) => call.reportStatus(Number(first.toString("latin1").split(" ", 2)[1])));
-    socket.on("data", (chunk) => outer.push(chunk) || socket?.pause());
+    socket.once("data", (first: Buffer) => call.reportStatus(parseStatus(first)));
+
+    socket.on("data", (chunk) => {
+      const wantsMore = outer.push(chunk);
+      if (!wantsMore) socket?.pause();
+    });
+
     socket.on("error", (error) => {
       call.report("reset");
       outer.destroy(error);
     });
+
     socket.on("close", () => {
       call.report("reset");
       outer.push(null);
     });
+
     outer.emit("connect");
   }
+
   const outer: Duplex = new Duplex({
     allowHalfOpen: false,
     read: () => socket?.resume(),
@@ -58,6 +68,7 @@ export function createPassthroughSocket(start: Start): Duplex {
       done(error);
     },
   });
+
   return Object.assign(outer, { connecting: false, address: () => socket?.address() ?? {} });
 }
 
@@ -67,20 +78,31 @@ export function createPassthroughSocket(start: Start): Duplex {
  */
 function liftListenerLimit(socket: Socket): void {
   const { localPort } = socket;
+
   const onResponse = (message: unknown): void => {
     const mock = (message as { readonly request: ClientRequest }).request.socket;
     if ((mock?.address?.() as AddressInfo | undefined)?.port === localPort) mock?.setMaxListeners(0);
   };
+
   responseChannel.subscribe(onResponse);
   socket.once("close", () => responseChannel.unsubscribe(onResponse));
 }
 
+/** Reads the status from the start of a response, such as "HTTP/1.1 200 OK". */
+function parseStatus(bytes: Buffer): number {
+  const [, status] = bytes.toString("latin1").split(" ", 2);
+  return Number(status);
+}
+
 function parseHead(bytes: Buffer): RequestHead {
-  const [first = "", ...lines] = bytes.toString("latin1", 0, bytes.indexOf("\r\n\r\n")).split("\r\n");
+  const head = bytes.toString("latin1", 0, bytes.indexOf("\r\n\r\n"));
+  const [first = "", ...lines] = head.split("\r\n");
   const [method = "", path = ""] = first.split(" ");
+
   const headers = lines.map((line): [string, string] => {
     const colon = line.indexOf(":");
     return [line.slice(0, colon).toLowerCase(), line.slice(colon + 1).trim()];
   });
+
   return { method, path, headers };
 }

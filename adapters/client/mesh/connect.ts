@@ -20,17 +20,21 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
   parseArgument(nonEmpty, name, "service");
   const options = parseOptions(connectRules, given);
   const joined = await joinMesh(options.as, options);
+
   const destination: Destination = {
     kind: options.query ? "prepared_query" : "service",
     name,
     datacenter: options.datacenter ?? "",
   };
+
   const pool = new Pool();
   const base = URL.canParse(`https://${name}`) ? `https://${name}` : "https://service";
+
   const close = async (): Promise<void> => {
     joined.leaving.abort();
     pool.close();
   };
+
   async function sendToFirstReachable(targets: readonly DialTarget[], url: URL, init: RequestInit): Promise<Response> {
     let firstFailure: unknown;
     for (const { service, datacenter, address } of targets) {
@@ -39,16 +43,20 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
         { service, endpoint, security: "mutual-tls", isHttp2: false, connectTimeout: connectTimeoutDefault },
         joined.mesh,
       );
+
       try {
         const path = url.pathname + url.search;
-        return withFields(await pool.send({ ...route, authority: url.host }, path, init, 0), { url: route.origin + path });
+        const response = await pool.send({ ...route, authority: url.host }, path, init, 0);
+        return withFields(response, { url: route.origin + path });
       } catch (error) {
         if (!isUnsent(error)) throw error;
         firstFailure ??= error;
       }
     }
+
     throw firstFailure ?? new ConsulError("no-instance", `"${name}" has no healthy instance in the mesh`);
   }
+
   const fetch: Upstream["fetch"] = async (input, given = {}) => {
     const url = new URL(hrefOf(input), base);
     const init = await toRequestInit(input, given);
@@ -60,8 +68,10 @@ export async function openUpstream(name: string, given: ConnectOptions): Promise
       return response;
     } catch (error) {
       init.signal?.throwIfAborted();
-      throw Object(error).name === "TypeError" ? error : toConsulError(`The call of "${name}" failed`, error);
+      if (Object(error).name === "TypeError") throw error;
+      throw toConsulError(`The call of "${name}" failed`, error);
     }
   };
+
   return { fetch, close, [Symbol.asyncDispose]: close };
 }

@@ -9,7 +9,7 @@ import { createAgentFetch } from "../node-http/agent-fetch.ts";
 import { tls } from "../node-http/dial.ts";
 import { agentUrlsOf, type ClientOptions, certificateVariables, warnOnConsole } from "../transport.ts";
 
-/** They are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
+/** These variables are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
 const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];
 const pairVariables = ["CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY"];
 const tlsVariables = [...certificateVariables, "CONSUL_HTTP_SSL_VERIFY"];
@@ -27,27 +27,33 @@ const host: SettingSource["host"] = {
 /** Fills `address`, `token` and `fetch`. Reads the variables now, and their files when needed. */
 export function withEnvironment<Options extends ClientOptions>(options: Options): Options {
   const env = grantedEnvironment();
-  for (const name of options.address ? [] : ["CONSUL_NAMESPACE", "CONSUL_PARTITION"])
-    if (env[name] && env[name].toLowerCase() !== "default")
-      throw new ConsulError(
-        "invalid",
-        `${name} is "${env[name]}", but the client does not support this feature of Consul Enterprise. Unset it`,
-      );
-  const values = new Map([...certificateVariables, ...(options.address ? [] : agentVariables)].map((name) => [name, env[name]]));
+  if (!options.address) refuseEnterpriseVariables(env);
+
+  const variables = options.address ? certificateVariables : [...certificateVariables, ...agentVariables];
+  const values = new Map(variables.map((name) => [name, env[name]]));
   const setting = (name: string): string => values.get(name) ?? "";
+
   const fail = (reason: string): never => {
     throw new Error(reason);
   };
+
   const source: SettingSource = { host, tls, setting, warn: fail, fail };
   const { onError = warnOnConsole } = options;
-  const isInUse = (name: string) => (pairVariables.includes(name) ? pairVariables : [name]).some(setting);
+
+  const isInUse = (name: string): boolean => {
+    // An error about a key pair names both variables, even if one is unset.
+    const related = pairVariables.includes(name) ? pairVariables : [name];
+    return related.some(setting);
+  };
 
   const socketPaths = new Map<string, string>();
+
   const urlOfSocket = (scheme: string, path: string): string => {
     const origin = `${scheme}://unix-socket-${socketPaths.size + 1}.localhost`;
     socketPaths.set(origin, path);
     return origin;
   };
+
   return {
     token: setting("CONSUL_HTTP_TOKEN_FILE")
       ? createReloader(["CONSUL_HTTP_TOKEN_FILE"], () => readToken(source), onError)
@@ -64,6 +70,18 @@ export function withEnvironment<Options extends ClientOptions>(options: Options)
   };
 }
 
+function refuseEnterpriseVariables(env: Readonly<Record<string, string | undefined>>): void {
+  for (const name of ["CONSUL_NAMESPACE", "CONSUL_PARTITION"]) {
+    const value = env[name];
+    if (!value || value.toLowerCase() === "default") continue;
+
+    throw new ConsulError(
+      "invalid",
+      `${name} is "${value}", but the client does not support this feature of Consul Enterprise. Unset it`,
+    );
+  }
+}
+
 /**
  * Reads at each call, because tokens and certificates are renewed in place. Meanwhile a file can be
  * missing or empty, which must not end watches and locks, so the last good value then applies.
@@ -76,10 +94,12 @@ function createReloader<Value>(
   let last: Value | undefined;
   let isFailing = false;
   let reading: Promise<Value> | undefined;
+
   async function reload(): Promise<Value> {
     try {
       const value = await read();
-      last = value || (last ?? value);
+      // An empty value counts only if there has never been another.
+      if (value || last === undefined) last = value;
       isFailing = false;
     } catch (cause) {
       const error = new ConsulError("invalid", `${messageOf(cause)}. Check ${variables.join(", ")}`);
@@ -87,8 +107,15 @@ function createReloader<Value>(
       if (!isFailing) report(error);
       isFailing = true;
     }
+
     return last;
   }
+
   // A burst of requests must not open the file once for each.
-  return () => (reading ??= reload().finally(() => (reading = undefined)));
+  return () => {
+    reading ??= reload().finally(() => {
+      reading = undefined;
+    });
+    return reading;
+  };
 }

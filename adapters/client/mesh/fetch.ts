@@ -27,6 +27,7 @@ export interface NodeFetchClient extends FetchClient {
    * get("http://orders/health", { agent: consul.httpAgent() }, (response) => response.resume());
    */
   httpAgent(): Agent;
+
   /**
    * Takes `new Agent()` of undici, and returns a dispatcher that treats each host as a service
    * name. It does not support mutual TLS.
@@ -34,6 +35,7 @@ export interface NodeFetchClient extends FetchClient {
    * @throws {ConsulError} `"invalid"` if `agent` is not a dispatcher of undici 7 or later.
    */
   dispatcher<Dispatcher extends { readonly compose: unknown }>(agent: Dispatcher): Dispatcher;
+
   /**
    * Takes the module `@grpc/grpc-js`, and lets its channels use targets like "consul:///web". It
    * does not support mutual TLS.

@@ -28,25 +28,26 @@ export interface MeshContext {
 }
 
 export const consulRules: Rules<ConsulClientOption> = {
-  consul: (value, name) => (typeof value === "string" ? nonEmpty : optionsOf(clientRules))(value, name),
+  consul: (value, name) => (typeof value === "string" ? nonEmpty(value, name) : optionsOf(clientRules)(value, name)),
 };
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
   if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
-  const { transport, lifecycle } = createClientParts(
-    withEnvironment(parseClientOptions(clientRules, consul)),
-    updateSignalListeners,
-    platform,
-  );
+
+  const options = withEnvironment(parseClientOptions(clientRules, consul));
+  const { transport, lifecycle } = createClientParts(options, updateSignalListeners, platform);
+
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;
   const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });
   const link = linkOver(transport);
   const leaving = new CancelSource();
+
   try {
     // A watch would outlive a wrong address or token, and the caller would not learn the reason.
     await link.send({ method: "GET", path: leafCertificateApiPath(service) });
-    const mesh = await withTimeout(runtime.clock, transport.timeout, ConnectService.join({ ...runtime, link }, service, leaving));
+    const joining = ConnectService.join({ ...runtime, link }, service, leaving);
+    const mesh = await withTimeout(runtime.clock, transport.timeout, joining);
     return { mesh, runtime, transport, lifecycle, leaving };
   } catch (error) {
     leaving.abort();
@@ -56,7 +57,8 @@ export async function joinMesh(service: string, { consul = {} }: ConsulClientOpt
 
 /** Users of the client meet only one class of errors. */
 export function toConsulError(attempt: string, cause: unknown): ConsulError {
-  return cause instanceof ConsulError ? cause : new ConsulError("unavailable", `${attempt}: ${messageOf(cause)}`, { cause });
+  if (cause instanceof ConsulError) return cause;
+  return new ConsulError("unavailable", `${attempt}: ${messageOf(cause)}`, { cause });
 }
 
 function linkOver(transport: Transport): AgentHttpTransport {

@@ -32,7 +32,8 @@ export type * from "./types.ts";
  * await consul.close();
  */
 export function createClient(options: ClientOptions | string = {}): Client {
-  return createClientParts(withEnvironment(parseClientOptions(clientRules, options)), updateSignalListeners, platform).client;
+  const parsed = withEnvironment(parseClientOptions(clientRules, options));
+  return createClientParts(parsed, updateSignalListeners, platform).client;
 }
 
 /**
@@ -49,7 +50,8 @@ export function createClient(options: ClientOptions | string = {}): Client {
  * await orders.close();
  */
 export async function connect(service: string, options: ConnectOptions): Promise<Upstream> {
-  return (await import("./connect.ts")).openUpstream(service, options);
+  const { openUpstream } = await import("./connect.ts");
+  return openUpstream(service, options);
 }
 
 /**
@@ -64,5 +66,6 @@ export async function connect(service: string, options: ConnectOptions): Promise
  * await serve("orders", (_request, caller) => new Response(`Hello, ${caller.service}`));
  */
 export async function serve(service: string, handler: Handler, options: ServeOptions = {}): Promise<Server> {
-  return (await import("./serve.ts")).openServer(service, handler, options);
+  const { openServer } = await import("./serve.ts");
+  return openServer(service, handler, options);
 }

@@ -30,6 +30,7 @@ export const platform: Platform = {
   async hasEnded(text, own) {
     const port = Number(text);
     if (!port) return false;
+
     const bound = await this.bindLoopbackPort(port);
     bound?.close();
     return bound !== undefined || port === own?.port;
@@ -40,13 +41,24 @@ export const platform: Platform = {
 
 async function bind(port: number): Promise<BoundPort | undefined> {
   if (!isGranted({ name: "net", host: loopback })) return undefined;
+
   const socket = dgram.createSocket("udp4");
-  const close = () => void socket.close();
+
+  const close = (): void => {
+    socket.close();
+  };
+
   const binding = new Promise<BoundPort>((resolve, reject) => {
-    const onBound = () => resolve({ port: socket.unref().address().port, close });
+    const onBound = (): void => {
+      socket.unref();
+      resolve({ port: socket.address().port, close });
+    };
+
+    socket.on("error", reject);
     // Without `exclusive`, the primary of node:cluster would own the port.
-    socket.on("error", reject).bind({ address: loopback, port, exclusive: true }, onBound);
+    socket.bind({ address: loopback, port, exclusive: true }, onBound);
   });
+
   return waitAtMost(binding, bindWaitMax).catch((error: unknown) => {
     close();
     throw error;
@@ -57,20 +69,29 @@ async function lockInstanceId(id: string, signal?: AbortSignal, ttl = Infinity):
   const deadline = performance.now() + Math.min(ttl * lockWaitShare, lockWaitMax);
   do {
     try {
-      return await bind(lockPorts.first + (hashOf(foldCase(id)).readUInt16BE() % lockPorts.count));
+      return await bind(lockPortOf(id));
     } catch (error) {
       if (Object(error).code !== "EADDRINUSE") break;
       await pause(lockRetryDelay);
     }
   } while (performance.now() < deadline && !signal?.aborted);
+
   return undefined;
+}
+
+function lockPortOf(id: string): number {
+  const hash = hashOf(foldCase(id)).readUInt16BE();
+  return lockPorts.first + (hash % lockPorts.count);
 }
 
 function networkId(): string {
   try {
-    if (!["hostname", "networkInterfaces"].every((kind) => isGranted({ name: "sys", kind }))) return "";
-    const addresses = Object.values(os.networkInterfaces()).flatMap((list) => list!.map(({ mac, address }) => mac + address));
-    return hashOf(`${os.hostname()} ${addresses.sort()}`).toString("hex").slice(0, networkIdLength);
+    const isPermitted = ["hostname", "networkInterfaces"].every((kind) => isGranted({ name: "sys", kind }));
+    if (!isPermitted) return "";
+
+    const interfaces = Object.values(os.networkInterfaces()).flatMap((list) => list!);
+    const addresses = interfaces.map(({ mac, address }) => mac + address).sort();
+    return hashOf(`${os.hostname()} ${addresses}`).toString("hex").slice(0, networkIdLength);
   } catch {
     return "";
   }

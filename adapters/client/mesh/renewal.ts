@@ -22,19 +22,35 @@ export function createCertificateRenewal(as: string, consul: ClientOptions): Cer
   function rejoin(): Promise<MeshContext> {
     const attempt = import("./join.ts").then(({ joinMesh }) => joinMesh(as, { consul }));
     joining = attempt;
-    const outcome = attempt.then(
+
+    function onJoined(joined: MeshContext): MeshContext {
       // After `suspend`, nothing renews these certificates, so they must not replace newer ones.
-      (joined) => (last = (joining !== attempt && last) || joined),
-      (error: unknown) => {
-        if (joining === attempt) joining = ready = undefined;
-        if (!isTemporary(error)) last = undefined;
-        if (last) return last;
-        throw error;
-      },
-    );
+      const isSuspended = joining !== attempt;
+      if (isSuspended && last) return last;
+
+      last = joined;
+      return joined;
+    }
+
+    function onFailed(error: unknown): MeshContext {
+      if (joining === attempt) forgetAttempt();
+      if (!isTemporary(error)) last = undefined;
+      if (last) return last;
+      throw error;
+    }
+
+    const outcome = attempt.then(onJoined, onFailed);
     const previous = last;
-    return previous ? waitAtMost(outcome, refreshWaitMax).then((joined) => joined ?? previous) : outcome;
+    if (!previous) return outcome;
+    return waitAtMost(outcome, refreshWaitMax).then((joined) => joined ?? previous);
   }
+
+  /** Makes the next `prepare` join again. */
+  function forgetAttempt(): void {
+    joining = undefined;
+    ready = undefined;
+  }
+
   return {
     async prepare() {
       ready ??= rejoin();
@@ -43,7 +59,7 @@ export function createCertificateRenewal(as: string, consul: ClientOptions): Cer
     },
     suspend() {
       joining?.then((joined) => joined.leaving.abort()).catch(() => {});
-      joining = ready = undefined;
+      forgetAttempt();
     },
   };
 }

@@ -22,13 +22,16 @@ export interface SocketSender extends Sender {
 export function createSocketSender(options: FetchClientOptions, onPrepared: () => void): SocketSender {
   const pool = new Pool();
   const renewal = createCertificateRenewal(options.as ?? "", pickOptions(clientRules, options));
+
   function routeTo(destination: Destination, protocols: string[], signal?: AbortSignal): Route | Promise<Route> {
     if (destination.security === "none") return plainRoute(destination);
     if (destination.security === "tls") return tlsRoute(destination, options.tls ?? {}, protocols);
+
     const joined = runDetached(() => renewal.prepare().finally(onPrepared));
     const route = joined.then(({ mesh }) => meshRoute(destination, mesh));
     return unlessAborted(route, signal);
   }
+
   return {
     servername: options.tls?.servername,
     send(destination, path, init, timeout) {
@@ -36,7 +39,10 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
       const send = (known: Route) => pool.send(known, path, init, timeout);
       return route instanceof Promise ? route.then(send) : send(route);
     },
-    acquireHttp1: async (destination) => pool.acquireHttp1(await routeTo(destination, ["http/1.1"])),
+    async acquireHttp1(destination) {
+      const route = await routeTo(destination, ["http/1.1"]);
+      return pool.acquireHttp1(route);
+    },
     closeIdle: () => pool.closeIdle(),
     suspend() {
       renewal.suspend();
@@ -63,6 +69,7 @@ function tlsRoute(destination: Destination, { ca = [], cert, key, servername }: 
   const names = servername
     ? [servername]
     : [address, service, `${service}.service.consul`, `${service}.service.${datacenter}.consul`];
+
   const options: ClientTlsOptions = {
     caPem: [ca].flat(),
     ...(cert && key && { certificatePem: cert, keyPem: key }),
@@ -73,6 +80,7 @@ function tlsRoute(destination: Destination, { ca = [], cert, key, servername }: 
     protocols,
     timeout: connectTimeout,
   };
+
   return {
     ...plainRoute(destination),
     key: `tls ${host} ${datacenter} ${service}`,
@@ -88,6 +96,7 @@ export function meshRoute(destination: Destination, mesh: ConnectService): Route
   const { service, endpoint, connectTimeout } = destination;
   const { datacenter, host } = endpoint;
   const route = plainRoute(destination);
+
   return {
     ...route,
     key: `mesh ${route.key} ${datacenter} ${service}`,

@@ -27,24 +27,31 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
   const joined = await joinMesh(name, options);
   let listener: HttpListener | undefined;
   let draining: Promise<void> | undefined;
-  const drain = (timeLeft: Millis) => (draining ??= listener?.close(Math.max(timeLeft, 0)));
+
+  const drain = (timeLeft: Millis) => {
+    draining ??= listener?.close(Math.max(timeLeft, 0));
+    return draining;
+  };
+
   const end = (): void => {
     joined.leaving.abort();
     untrack();
   };
+
   const untrack = addParticipant(joined.lifecycle, { drain, end });
   try {
     listener = await joined.runtime.httpServer.serve({
       at: { host: bind, port: options.port ?? 0 },
       tls: () => joined.mesh.tlsOptions(connectTimeoutDefault),
-      ...guarded(joined, handler),
+      ...authorizingHandlers(joined, handler),
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
+
     const { port } = listener.local as Address;
     // This server speaks only HTTP/1.1, even if its service is declared as "http2".
     const meta = { protocol: "http", ...options.meta };
     const instance = pickOptions(registrationRules, { ...options, name, port, meta });
-    const registration = await register(markingNative(joined.transport), joined.lifecycle, instance);
+    const registration = await register(withConnectNative(joined.transport), joined.lifecycle, instance);
     const close = () => closeClient(joined.lifecycle);
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
   } catch (error) {
@@ -58,24 +65,28 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
  * Authorizes each request, so that a kept connection does not outlive a denial. That comes before
  * the body, so that a denied caller cannot fill the memory.
  */
-function guarded({ mesh, transport }: MeshContext, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
+function authorizingHandlers({ mesh, transport }: MeshContext, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
   const allowed = new WeakMap<PeerCertificate, Caller>();
+
   const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
     transport.report(error);
     return new Response(text, { status, headers });
   };
+
   return {
     async checkPeer(peer) {
       try {
         const { caller, isAllowed } = await mesh.authorize(peer);
         const { service, datacenter } = caller;
         if (!isAllowed) return new Response(`Intentions do not allow ${service} to call ${mesh.service}`, { status: 403 });
+
         if (peer) allowed.set(peer, { service, datacenter });
         return undefined;
       } catch (error) {
         const text = "The caller could not be authorized";
+        if (error instanceof ConsulError) return fail(error, 503, text);
         // A caller can show a newer certificate only on a new connection.
-        return error instanceof ConsulError ? fail(error, 503, text) : fail(error, 403, text, { connection: "close" });
+        return fail(error, 403, text, { connection: "close" });
       }
     },
     async fetch(request, _from, peer) {
@@ -93,11 +104,13 @@ function guarded({ mesh, transport }: MeshContext, handler: Handler): Pick<HttpS
   };
 }
 
-/** Adds the one field that the portable client, with its budget of bytes, has no use for. */
-function markingNative(transport: Transport): Transport {
+/** Marks each registration as Connect-native, for which `register` has no option. */
+function withConnectNative(transport: Transport): Transport {
   const sendTo: Transport["sendTo"] = (agent, path, request) => {
-    const native = path === "/v1/agent/service/register" && { body: { ...(request.body as object), Connect: { Native: true } } };
-    return transport.sendTo(agent, path, { ...request, ...native });
+    if (path !== "/v1/agent/service/register") return transport.sendTo(agent, path, request);
+    const body = { ...(request.body as object), Connect: { Native: true } };
+    return transport.sendTo(agent, path, { ...request, body });
   };
+
   return { ...transport, sendTo };
 }

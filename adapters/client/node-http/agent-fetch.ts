@@ -20,9 +20,15 @@ const pool = new Pool();
 
 /** With their watches, four processes stay below the 200 connections that an agent accepts. */
 const requestsMax = 16;
-/** Blocking queries would hold their place. Heartbeats and a shutdown must not wait. */
+/**
+ * The requests that bypass the queue: blocking queries, which would keep their place for long, and
+ * those of heartbeats and of a shutdown, which must not wait.
+ */
 const unqueued = /[?&](index|release)=|\/v1\/(session\/(renew|destroy)|agent\/(checks|check\/update|service\/deregister))/;
-/** By agent, in order. The first `requestsMax` run, and `timeout` bounds the wait of the rest. */
+/**
+ * The requests to each agent, in order. The first `requestsMax` run. The client's `timeout` bounds
+ * the wait of the others.
+ */
 const queues = singleton("queues", new Map<string, Set<() => void>>());
 
 const tlsHints: readonly (readonly [RegExp, string])[] = [
@@ -56,8 +62,10 @@ export function createAgentFetch(access: AgentAccess): (href: string, init: Requ
     const route = routes.get(origin) ?? routeTo(origin, access);
     routes.set(origin, route);
     const send = () => pool.send(route, route.isForProxy ? href : pathname + search, init, 0);
+
     try {
-      return await (unqueued.test(href) ? send() : enqueue(route.socketPath ?? origin, send, init.signal!));
+      if (unqueued.test(href)) return await send();
+      return await enqueue(route.socketPath ?? origin, send, init.signal!);
     } catch (error) {
       throw withTlsHint(error instanceof AttemptError ? error.cause : error, route);
     }
@@ -66,27 +74,41 @@ export function createAgentFetch(access: AgentAccess): (href: string, init: Requ
 
 function withTlsHint(cause: unknown, { socketPath, origin }: Route): unknown {
   if (cause instanceof ConsulError) return cause;
+
   const reason = goErrorText(cause);
-  const hint = tlsHints.find(([pattern]) => pattern.test(reason))?.[1];
-  return hint ? new ConsulError("unavailable", `TLS with ${socketPath ?? origin} failed (${reason}). ${hint}`, { cause }) : cause;
+  const match = tlsHints.find(([pattern]) => pattern.test(reason));
+  if (!match) return cause;
+
+  const [, hint] = match;
+  return new ConsulError("unavailable", `TLS with ${socketPath ?? origin} failed (${reason}). ${hint}`, { cause });
 }
 
 async function enqueue(agent: string, send: () => Promise<Response>, signal: AbortSignal): Promise<Response> {
   const queue = queues.get(agent) ?? new Set();
   queues.set(agent, queue);
   let start!: () => void;
-  const started = new Promise<void>((resolve) => (start = resolve));
+  const started = new Promise<void>((resolve) => {
+    start = resolve;
+  });
+  queue.add(start);
+
   try {
-    if (queue.add(start).size > requestsMax) await abortable(started, signal);
+    if (queue.size > requestsMax) await abortable(started, signal);
     return await send();
   } finally {
     queue.delete(start);
     if (queue.size === 0) queues.delete(agent);
-    let place = 0;
-    for (const wake of queue) {
-      wake();
-      if (++place === requestsMax) break;
-    }
+    startFirstRequests(queue);
+  }
+}
+
+/** Starting a request that already runs has no effect. */
+function startFirstRequests(queue: ReadonlySet<() => void>): void {
+  let started = 0;
+  for (const start of queue) {
+    start();
+    started++;
+    if (started === requestsMax) break;
   }
 }
 
@@ -98,6 +120,7 @@ function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTl
   const { host, port } = way.proxy ?? way.url;
   const isForProxy = needsAbsoluteFormTarget(way);
   const credentials = isForProxy && way.proxy?.credentials;
+
   const handshake = async (plain: ByteStream) => {
     const settings = way.url.secure ? await readTls() : undefined;
     return connectAlongRoute(
@@ -108,6 +131,7 @@ function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTl
       new CancelSource(),
     );
   };
+
   return {
     key: `${origin} ${way.key} ${tlsKey}`,
     name: way.url.host,

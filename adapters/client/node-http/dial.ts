@@ -46,14 +46,18 @@ export async function dial(
     cancel: signal,
     allowsHalfOpen: false,
   });
+
   // The user of the socket learns of a failure by "close", even between two requests.
   tcp.on("error", () => {});
   readBeforeWriteErrors(tcp);
   if (!handshake) return tcp.resume();
+
   try {
-    const stream = await abortable(withTimeout(clock, timeout, handshake(new SocketStream(tcp))), signal);
+    const handshaking = withTimeout(clock, timeout, handshake(new SocketStream(tcp)));
+    const stream = await abortable(handshaking, signal);
     const socket = (stream as SocketStream).takeSocket(() => undefined);
     if (socket === tcp) return tcp.resume();
+
     readBeforeWriteErrors(socket);
     socket.allowHalfOpen = false;
     if ("Deno" in globalThis) patchDenoTlsSocket(socket, tcp);
@@ -64,7 +68,10 @@ export async function dial(
   }
 }
 
-/** It does not know the socket that keeps the process alive, and it writes Latin-1 as UTF-8. */
+/**
+ * Deno's TLS socket does not pass `ref` and `unref` on to the TCP socket, which keeps the process
+ * alive. It also writes Latin-1 as UTF-8.
+ */
 function patchDenoTlsSocket(socket: Socket, tcp: Socket): void {
   const write = socket.write.bind(socket);
   Object.assign(socket, {
@@ -81,8 +88,12 @@ function patchDenoTlsSocket(socket: Socket, tcp: Socket): void {
  */
 function readBeforeWriteErrors(socket: Socket): void {
   const { _write, _writev } = socket;
-  const delayed = (done: (error?: Error) => void) => (error?: Error | null) =>
-    error ? setTimeout(done, writeErrorDelay, error).unref() : done();
+
+  const delayed = (done: (error?: Error) => void) => (error?: Error | null) => {
+    if (error) setTimeout(done, writeErrorDelay, error).unref();
+    else done();
+  };
+
   socket._write = (chunk, encoding, done) => _write.call(socket, chunk, encoding, delayed(done));
   if (_writev) socket._writev = (chunks, done) => _writev.call(socket, chunks, delayed(done));
 }

@@ -13,7 +13,9 @@ const pieceBytesMax = 64 * 1024;
 const uploadStallMax = 10_000;
 
 export interface Connection {
-  /** The pool counts a request in, and the connection counts it out. It begins with one. */
+  /**
+   * The requests in flight, at first 1. The pool increments it, and the connection decrements it.
+   */
   requests: number;
   /** An idle connection is not used after this value of `performance.now()`. */
   readonly expiresAt: number;
@@ -36,69 +38,111 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
   const { body, signal } = request;
   return new Promise<ResponseHead>((resolve, reject) => {
     let received: ResponseHead | undefined;
-    let isUploading = body !== undefined && !(body instanceof Uint8Array && body.length <= pieceBytesMax);
+    const fitsOnePiece = body instanceof Uint8Array && body.length <= pieceBytesMax;
+    let isUploading = body !== undefined && !fitsOnePiece;
     let timer: NodeJS.Timeout | undefined;
+
     const stream = connection.start(request, (head) => {
       received = head;
       clearTimeout(timer);
       timer = undefined;
+
       // The reader of the body learns of a failure by "close".
       head.body.on("error", () => {});
       if (isUploading) head.body.on("end", () => limitUpload(head));
       resolve(head);
     });
+
     const { outgoing } = stream;
+
     const fail = (reason: unknown): void => {
       if (received) received.abortReason ??= reason;
       reject(reason);
       stream.cancel();
     };
+
     const onAbort = (): void => fail(signal?.reason);
+
     const onEnd = (cause?: Error): void => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", onAbort);
       if (received) return;
-      const isUnsent = stream.isRefused?.() && !(body && Symbol.asyncIterator in body);
+
+      // A stream cannot be sent again, even if the server has refused the request.
+      const isStreamed = body && Symbol.asyncIterator in body;
+      const isUnsent = stream.isRefused?.() && !isStreamed;
       reject(new AttemptError(isUnsent ? "connect-failure" : "reset", cause ?? new Error("closed without a response")));
     };
+
     // As in curl, an upload continues after an early response only if that reports success.
     const limitUpload = ({ status }: ResponseHead): void => {
-      if (isUploading && !outgoing.destroyed) timer = setTimeout(stream.cancel, status < 300 ? uploadStallMax : 0);
+      if (!isUploading || outgoing.destroyed) return;
+      const stallMax = status < 300 ? uploadStallMax : 0;
+      timer = setTimeout(stream.cancel, stallMax);
     };
+
     outgoing.on("error", onEnd).on("close", onEnd);
     if (signal?.aborted) return onAbort();
+
     signal?.addEventListener("abort", onAbort);
     const expire = (): void => fail(new AttemptError("timeout"));
     if (timeout < delayMax) timer = setTimeout(expire, Math.max(Math.ceil(timeout), 1));
-    if (!isUploading) return void outgoing.end(body);
-    const onProgress = () => (received?.status ?? 0) < 300 && timer?.refresh();
-    upload(request, outgoing, onProgress).then((isSent) => (isUploading = !isSent), fail);
+
+    if (!isUploading) {
+      outgoing.end(body);
+      return;
+    }
+
+    const onProgress = (): void => {
+      const isRejected = received !== undefined && received.status >= 300;
+      if (!isRejected) timer?.refresh();
+    };
+
+    const onUploaded = (isComplete: boolean): void => {
+      isUploading = !isComplete;
+    };
+
+    upload(request, outgoing, onProgress).then(onUploaded, fail);
   }).then(toResponse);
+}
+
+function piecesOf(body: EncodedRequest["body"]) {
+  if (body instanceof Uint8Array) return [body];
+  return isBlobLike(body) ? body.stream() : body!;
 }
 
 /** Sends as fast as the server reads, and says whether that was all. Rejects if the body fails. */
 async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onProgress: () => void): Promise<boolean> {
-  const source = body instanceof Uint8Array ? [body] : isBlobLike(body) ? body.stream() : body!;
-  const reader = readerOf(source);
+  const reader = readerOf(piecesOf(body));
   outgoing.on("close", () => reader.cancel().catch(() => {}));
   const declared = headers["content-length"];
   const mismatch = () => new TypeError(`The body does not have the Content-Length of ${declared} bytes`);
   let length = 0;
-  for (let item = await reader.read(); !item.done; item = await reader.read()) {
+
+  for (;;) {
+    const item = await reader.read();
+    if (item.done) break;
+
     const bytes = bytesOf(item.value);
     length += bytes.length;
+
     // The server would take the surplus for another request.
     if (declared !== undefined && !(length <= Number(declared))) throw mismatch();
+
     for (let at = 0; at < bytes.length; at += pieceBytesMax) {
-      const error = await new Promise((resolve) => outgoing.write(bytes.subarray(at, at + pieceBytesMax), resolve));
+      const piece = bytes.subarray(at, at + pieceBytesMax);
+      const error = await new Promise((resolve) => outgoing.write(piece, resolve));
+
       // Writes that succeed at once would keep timers and an early response waiting.
       await new Promise((resolve) => setImmediate(resolve));
       if (error || outgoing.destroyed) return false;
       onProgress();
     }
   }
+
   if (outgoing.destroyed) return false;
   if (declared !== undefined && length !== Number(declared)) throw mismatch();
+
   outgoing.end();
   return true;
 }

@@ -7,11 +7,13 @@ import { headerBytesMax, type ResponseHead } from "./response.ts";
 import { createSocketAgent } from "./socket-agent.ts";
 
 /**
- * A POST fails if the server closes the connection at that moment. So a connection is used for half
- * of the server's time: of the one that it announces, or else of Gunicorn's, which is the shortest.
+ * A POST fails if the server closes the idle connection just as it is sent. So a connection is
+ * reused for only half of the server's keep-alive time. If the server announces none, this default
+ * applies, which is Gunicorn's and the shortest among common servers.
  */
 const keepAliveSecondsDefault = 2;
 const keepAliveSecondsMax = 60;
+const keepAliveTimeoutPattern = /\btimeout=(\d+)/i;
 
 export class Http1Connection implements Connection {
   requests = 1;
@@ -24,8 +26,11 @@ export class Http1Connection implements Connection {
     this.agent = createSocketAgent(socket, () => {
       this.requests = 0;
     });
+
     // Bytes between two requests, such as a 408, must not become the next response.
-    socket.on("data", () => this.requests === 0 && this.close());
+    socket.on("data", () => {
+      if (this.requests === 0) this.close();
+    });
   }
 
   get hasCapacity(): boolean {
@@ -38,8 +43,9 @@ export class Http1Connection implements Connection {
 
   start(request: EncodedRequest, onHead: (head: ResponseHead) => void): RequestStream {
     const { route, method, path, body } = request;
-    const headers =
-      body && !request.headers["content-length"] ? { ...request.headers, "transfer-encoding": "chunked" } : request.headers;
+    const isChunked = body && !request.headers["content-length"];
+    const headers = isChunked ? { ...request.headers, "transfer-encoding": "chunked" } : request.headers;
+
     const options = {
       host: route.name,
       port: route.address.port,
@@ -49,6 +55,7 @@ export class Http1Connection implements Connection {
       agent: this.agent,
       maxHeaderSize: headerBytesMax,
     };
+
     let outgoing: http.ClientRequest;
     try {
       // OpenTelemetry replaces this property of the module, and would miss a named import.
@@ -57,25 +64,36 @@ export class Http1Connection implements Connection {
       this.close();
       throw error;
     }
+
     // Node would drop the headers beyond a count. `headerBytesMax` bounds them.
     outgoing.maxHeadersCount = 0;
     this.socket.ref();
+
     // msw and nock replace the agent and the socket, and would never release this connection.
-    outgoing.on("socket", (used) => used !== this.socket && outgoing.on("close", () => this.close()));
-    const cancel = (): void => void outgoing.destroy();
+    outgoing.on("socket", (used) => {
+      if (used !== this.socket) outgoing.on("close", () => this.close());
+    });
+
+    const cancel = (): void => {
+      outgoing.destroy();
+    };
+
     outgoing.on("response", (message) => {
       const { statusCode: status = 0, statusMessage: statusText = "", rawHeaders } = message;
       this.updateExpiry(message);
       onHead({ request, status, statusText, rawHeaders, body: message, isComplete: () => message.complete, cancel });
     });
-    // The first piece of a stream may wait for the response. `flushHeaders` would write UTF-8.
+
+    // The head is sent at once, because the first piece of a stream may wait for the response.
+    // `flushHeaders` is not used, because it would write the headers as UTF-8.
     if (body && Symbol.asyncIterator in body) outgoing.write(new Uint8Array());
     return { outgoing, cancel };
   }
 
   updateExpiry({ headers }: http.IncomingMessage): void {
-    const seconds = /\btimeout=(\d+)/i.exec(`${headers["keep-alive"]}`)?.[1] ?? keepAliveSecondsDefault;
-    this.expiresAt = performance.now() + (Math.min(Number(seconds), keepAliveSecondsMax) * 1000) / 2;
+    const announced = keepAliveTimeoutPattern.exec(`${headers["keep-alive"]}`)?.[1];
+    const seconds = Math.min(Number(announced ?? keepAliveSecondsDefault), keepAliveSecondsMax);
+    this.expiresAt = performance.now() + (seconds * 1000) / 2;
   }
 
   close(): void {

@@ -23,9 +23,9 @@ const frameHeaderBytes = 9;
 /** The default of SETTINGS_MAX_FRAME_SIZE. */
 const frameBytesMax = 16_384;
 const frameType = { data: 0, headers: 1, pushPromise: 5, windowUpdate: 8 };
-/** Most frames that may need an answer, such as pings, from a server that does not read. */
+/** Bounds the frames that may need an answer, such as pings, from a server that does not read. */
 const controlFramesMax = 10_000;
-/** Most of a body that may wait in the runtime. The window of a stream has 64 KiB. */
+/** Bounds the bytes of a body that wait in the runtime. The window of a stream has 64 KiB. */
 const unreadBytesMax = 1024 * 1024;
 /** The content of a frame keeps at most so many times its own length in memory. */
 const retainedRatioMax = 8;
@@ -39,6 +39,7 @@ export async function openHttp2(socket: Socket, route: Route, signal: AbortSigna
     session.once("remoteSettings", resolve).on("error", reject);
     session.on("close", () => reject(new Error("the server does not speak HTTP/2")));
   });
+
   try {
     await abortable(withTimeout(clock, route.connectTimeout, ready), signal);
     return connection;
@@ -66,13 +67,16 @@ class Http2Connection implements Connection {
       maxHeaderListPairs: headersMax,
       maxSessionMemory: sessionMegabytesMax,
     });
+
     deferDestroy(session);
     this.session = session;
     this.#socket = socket;
+
     session.on("goaway", (code, lastStreamId) => {
       this.#lastStreamId = lastStreamId;
       this.#hasFailed ||= code !== 0;
     });
+
     session.on("close", () => socket.destroy());
   }
 
@@ -81,7 +85,8 @@ class Http2Connection implements Connection {
   }
 
   get hasCapacity(): boolean {
-    return this.#isOpen && !this.#isSuspect && this.requests < (this.session.remoteSettings.maxConcurrentStreams ?? Infinity);
+    if (!this.#isOpen || this.#isSuspect) return false;
+    return this.requests < (this.session.remoteSettings.maxConcurrentStreams ?? Infinity);
   }
 
   get isClosed(): boolean {
@@ -91,6 +96,7 @@ class Http2Connection implements Connection {
   start(request: EncodedRequest, onHead: (head: ResponseHead) => void): RequestStream {
     const { host, ...others } = request.headers;
     const headers = { ":method": request.method, ":path": request.path, ":authority": host, ...others };
+
     // `stream.close` would first end the body, so that the server took a part for the whole.
     const reset = new AbortController();
     let stream: http2.ClientHttp2Stream;
@@ -101,33 +107,38 @@ class Http2Connection implements Connection {
       this.#release();
       throw error;
     }
+
     this.#socket.ref();
     const { bytesRead } = this.#socket;
+
     const cancel = (): void => {
       // A connection that has been silent all the time may be dead, so it gets no more requests.
       this.#isSuspect ||= this.#socket.bytesRead === bytesRead;
       reset.abort();
     };
+
     const { id = 0 } = stream;
     const response = new ResponseBody(stream);
     const isComplete = (): boolean => response.isComplete;
     this.#bodies.set(id, response);
+
     stream.once("close", () => {
       this.#bodies.delete(id);
       this.#release();
     });
+
     stream.on("response", (fields) => {
-      const rawHeaders = Object.entries(fields).flatMap(([name, values]) => [values].flat().flatMap((one) => [name, `${one}`]));
       onHead({
         request,
         status: Number(fields[":status"]),
         statusText: "",
-        rawHeaders,
+        rawHeaders: toRawHeaders(fields),
         body: response.readable,
         isComplete,
         cancel,
       });
     });
+
     // The code of a GOAWAY also becomes the `rstCode` of streams that were processed.
     const isRefused = (): boolean => id > this.#lastStreamId || (stream.rstCode === NGHTTP2_REFUSED_STREAM && !this.#hasFailed);
     return { outgoing: stream, cancel, isRefused };
@@ -140,8 +151,18 @@ class Http2Connection implements Connection {
 
   #release(): void {
     this.expiresAt = performance.now() + idleTimeMax;
-    if (--this.requests === 0) this.#socket.unref();
+    this.requests--;
+    if (this.requests === 0) this.#socket.unref();
   }
+}
+
+/** Returns names and values in turn. */
+function toRawHeaders(fields: http2.IncomingHttpHeaders): string[] {
+  const rawHeaders: string[] = [];
+  for (const [name, values] of Object.entries(fields)) {
+    for (const value of [values].flat()) rawHeaders.push(name, `${value}`);
+  }
+  return rawHeaders;
 }
 
 /**
@@ -158,14 +179,17 @@ class ResponseBody {
     this.#stream = stream;
     stream.on("data", (piece) => {
       this.#bytesExpected -= piece.length;
-      if (!this.readable.push(piece) && !this.#hasLastFrame) stream.pause();
+      const wantsMore = this.readable.push(piece);
+      if (!wantsMore && !this.#hasLastFrame) stream.pause();
     });
+
     const finish = (): void => {
       if (this.isComplete) this.readable.push(null);
       else this.readable.destroy();
       // After a reset, the stream would wait for ever for its last write.
       if (stream.closed) stream.destroy();
     };
+
     stream.on("end", finish).on("close", finish);
   }
 
@@ -199,17 +223,24 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
     writev: (pieces, done) => socket.write(Buffer.concat(pieces.map(({ chunk }) => chunk)), () => done()),
     final: (done) => socket.end(() => done()),
   });
+
   const watchStall = (): void => {
     stalled?.cancel();
     // A session may wait with its input until it can write.
     const hasWritten = duplex.writableLength === 0;
     stalled = clock.after(stallTimeout, () => (hasWritten ? socket.destroy() : watchStall()));
   };
+
   const pass = (frames: Buffer): void => {
-    if (frames.length === 0 || duplex.push(frames)) return;
+    if (frames.length === 0) return;
+
+    const wantsMore = duplex.push(frames);
+    if (wantsMore) return;
+
     socket.pause();
     watchStall();
   };
+
   let bytes: Buffer = Buffer.alloc(0);
   let controlFrames = 0;
   socket.on("data", (piece) => {
@@ -217,35 +248,53 @@ function inspectFrames(socket: Socket, bodies: ReadonlyMap<number, ResponseBody>
     if (duplex.writableLength === 0) controlFrames = 0;
     let from = 0;
     let at = 0;
+
     while (at + frameHeaderBytes <= bytes.length) {
       const length = bytes.readUIntBE(at, 3);
       const type = bytes[at + 3];
       const flags = bytes[at + 4]!;
       const id = bytes.readUInt32BE(at + 5) & 0x7fffffff;
-      if (length > frameBytesMax || type === frameType.pushPromise || (id > 0 && id % 2 === 0)) return void socket.destroy();
+
+      const isOpenedByServer = type === frameType.pushPromise || (id > 0 && id % 2 === 0);
+      if (length > frameBytesMax || isOpenedByServer) {
+        socket.destroy();
+        return;
+      }
+
       const end = at + frameHeaderBytes + length;
       if (end > bytes.length) break;
+
       const isLast = (flags & NGHTTP2_FLAG_END_STREAM) !== 0;
       const padding = flags & NGHTTP2_FLAG_PADDED ? 1 + bytes[at + frameHeaderBytes]! : 0;
       const body = type === frameType.data || type === frameType.headers ? bodies.get(id) : undefined;
       body?.expect(type === frameType.data ? length - padding : 0, isLast);
       if (body === undefined && type !== frameType.windowUpdate) controlFrames++;
-      if (body?.exceedsWindow || controlFrames > controlFramesMax) return void socket.destroy();
-      // The content is a view, which keeps all bytes that the session got with it in memory.
-      if (type === frameType.data && !isLast && retainedRatioMax * (end - at) < bytes.length) {
+
+      if (body?.exceedsWindow || controlFrames > controlFramesMax) {
+        socket.destroy();
+        return;
+      }
+
+      // A frame's content keeps the whole buffer in memory, so a small frame is copied.
+      const isSmallPart = retainedRatioMax * (end - at) < bytes.length;
+      if (type === frameType.data && !isLast && isSmallPart) {
         pass(bytes.subarray(from, at));
         pass(Buffer.from(new Uint8Array(bytes.subarray(at, end)).buffer));
         from = end;
       }
+
       at = end;
     }
+
     pass(bytes.subarray(from, at));
     bytes = bytes.subarray(at);
   });
+
   socket.on("close", () => {
     stalled?.cancel();
     // The session gets a turn for the last bytes.
     setImmediate(() => duplex.destroy());
   });
+
   return duplex.on("error", () => {});
 }

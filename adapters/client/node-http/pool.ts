@@ -32,6 +32,7 @@ export class Pool {
     const { signal } = request;
     if (signal) allowManyListeners(signal);
     const deadline = performance.now() + (timeout || Infinity);
+
     for (let isRepeat = false; ; isRepeat = true) {
       signal?.throwIfAborted();
       const connection = this.#take(route) ?? (await this.#openBefore(deadline, route, signal));
@@ -53,12 +54,17 @@ export class Pool {
   /** Closes the idle connections that expire before `time`. */
   closeIdle(time = Infinity): void {
     for (const [key, connections] of this.#connections) {
-      for (const connection of connections) if (connection.requests === 0 && connection.expiresAt < time) connection.close();
+      for (const connection of connections) {
+        if (connection.requests === 0 && connection.expiresAt < time) connection.close();
+      }
+
       const open = connections.filter(({ isClosed }) => !isClosed);
       if (open.length > 0) this.#connections.set(key, open);
       else this.#connections.delete(key);
     }
+
     if (this.#connections.size > 0) return;
+
     clearInterval(this.#sweeper);
     this.#sweeper = undefined;
   }
@@ -72,7 +78,8 @@ export class Pool {
   #take({ key }: Route): Connection | undefined {
     // The sweeper is late after the process was busy or frozen.
     const now = performance.now();
-    const found = this.#connections.get(key)?.find((one) => (one.requests > 0 || one.expiresAt > now) && one.hasCapacity);
+    const isUsable = ({ requests, expiresAt }: Connection) => requests > 0 || expiresAt > now;
+    const found = this.#connections.get(key)?.find((connection) => isUsable(connection) && connection.hasCapacity);
     if (found) found.requests++;
     return found;
   }
@@ -89,15 +96,19 @@ export class Pool {
     const earlier = this.#opening.get(key);
     const outcome = earlier && (await abortable(earlier, signal));
     if (isUnsent(outcome)) throw outcome;
+
     const shared = this.#take(route);
     if (shared) return shared;
+
     // Another request has already begun to replace a connection of HTTP/2 that was full at once.
     if (this.#opening.has(key) && !(outcome instanceof Http1Connection)) return this.#open(route, signal);
+
     const opening = asConnectAttempt(() => this.#add(route, signal), signal);
     if (route.protocol !== "http/1.1") {
       const settled = opening.catch((error: unknown) => error).finally(() => this.#opening.delete(key));
       this.#opening.set(key, settled);
     }
+
     return opening;
   }
 
@@ -106,7 +117,9 @@ export class Pool {
     const socket = await dial(route, signal);
     const isHttp2 = http2 && (route.protocol === "h2" || (socket as TLSSocket).alpnProtocol === "h2");
     const connection = isHttp2 ? await http2.openHttp2(socket, route, signal) : new Http1Connection(socket);
-    this.#connections.set(route.key, [...(this.#connections.get(route.key) ?? []), connection]);
+
+    const others = this.#connections.get(route.key) ?? [];
+    this.#connections.set(route.key, [...others, connection]);
     this.#sweeper ??= setInterval(() => this.closeIdle(performance.now()), sweepInterval).unref();
     return connection;
   }

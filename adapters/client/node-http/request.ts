@@ -7,6 +7,8 @@ import type { Route } from "./dial.ts";
 /** RFC 9110, section 7.6.1. They describe one connection, and are wrong in a forwarded message. */
 export const hopByHopHeaders = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 const droppedHeaders = [...hopByHopHeaders, "expect", "http2-settings", "proxy-authorization", "trailer"];
+/** A token of RFC 9110, section 5.6.2. */
+const methodPattern = /^[\w!#$%&'*+.^`|~-]+$/;
 
 export interface EncodedRequest {
   readonly route: Route;
@@ -20,7 +22,8 @@ export interface EncodedRequest {
 /** Rejects with a `TypeError` where `fetch` would. Leaves a stream unread. */
 export async function encodeRequest(route: Route, path: string, init: RequestInit): Promise<EncodedRequest> {
   const method = init.method?.toUpperCase() ?? "GET";
-  if (method === "CONNECT" || !/^[\w!#$%&'*+.^`|~-]+$/.test(method)) throw new TypeError(`Cannot send the method "${method}"`);
+  if (method === "CONNECT" || !methodPattern.test(method)) throw new TypeError(`Cannot send the method "${method}"`);
+
   const headers: Record<string, string> = { host: route.authority, "user-agent": "proconsul", ...route.headers };
   if (init.headers) Object.assign(headers, endToEndHeaders(init.headers));
   const given = init.body ?? undefined;
@@ -35,6 +38,7 @@ function endToEndHeaders(given: HeadersInit): Record<string, string> {
   const headers = Object.fromEntries(new Headers(given));
   const named = headers.connection?.toLowerCase().split(",") ?? [];
   for (const name of [...droppedHeaders, ...named]) delete headers[name.trim()];
+
   // Servers of gRPC demand this one value.
   if (headers.te !== "trailers") delete headers.te;
   return headers;
@@ -46,13 +50,17 @@ async function encodeBody(body: BodyInit, headers: Record<string, string>): Prom
     headers["content-type"] ??= "text/plain;charset=UTF-8";
     return Buffer.from(body);
   }
+
   if (body instanceof Uint8Array) return body;
+
   if (isBlobLike(body)) {
     if (body.type) headers["content-type"] ??= body.type;
     return body;
   }
+
   if (body instanceof ReadableStream && Readable.isDisturbed(body as never)) throw usedBodyError();
   if (!isReplayable(body)) return body as AsyncIterable<Uint8Array>;
+
   const encoded = new Response(body);
   const type = encoded.headers.get("content-type");
   if (type) headers["content-type"] ??= type;

@@ -27,39 +27,54 @@ export interface ResponseHead {
 }
 
 export function toResponse(head: ResponseHead): Response | Promise<Response> {
-  const { request, status, rawHeaders, body } = head;
-  const headers: [string, string][] = [];
-  let encoding: string | undefined;
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at]!.toLowerCase();
-    const value = rawHeaders[at + 1]!;
-    if (name === "content-encoding") encoding = encoding ? `${encoding}, ${value}` : value;
-    if (!hopByHopHeaders.has(name) && name[0] !== ":") headers.push([name, value]);
-  }
+  const { request, status, body } = head;
+  const { headers, encoding } = parseHeaders(head.rawHeaders);
   if (request.method === "HEAD" || statusesWithoutBody.includes(status)) {
     body.resume();
     return createResponse(head, headers, null);
   }
+
   // A range of a compressed body cannot be decoded.
   const decoders = encoding && status !== 206 && decodersOf(encoding);
   if (decoders) {
     const decoded = headers.filter(([name]) => name !== "content-encoding" && name !== "content-length");
     return createResponse(head, decoded, toWebStream(pipeBody(head), decoders));
   }
+
   if (!head.isComplete() || body.destroyed) return createResponse(head, headers, toWebStream(pipeBody(head)));
   // Most bodies arrive with their head. They need no web stream.
+  return toBufferedResponse(head, headers);
+}
+
+/** Returns the end-to-end headers, and the list of all content codings. */
+function parseHeaders(rawHeaders: readonly string[]) {
+  const headers: [string, string][] = [];
+  let encoding: string | undefined;
+  for (let at = 0; at < rawHeaders.length; at += 2) {
+    const name = rawHeaders[at]!.toLowerCase();
+    const value = rawHeaders[at + 1]!;
+    if (name === "content-encoding") encoding = encoding ? `${encoding}, ${value}` : value;
+    if (!hopByHopHeaders.has(name) && !name.startsWith(":")) headers.push([name, value]);
+  }
+
+  return { headers, encoding };
+}
+
+async function toBufferedResponse(head: ResponseHead, headers: [string, string][]): Promise<Response> {
+  const { body } = head;
   const pieces: Buffer<ArrayBuffer>[] = [];
-  return new Promise((resolve) =>
-    body
-      .on("data", (piece) => pieces.push(piece))
-      .on("end", resolve)
-      .on("close", resolve),
-  ).then(() => {
-    if (!body.readableEnded || head.abortReason) throw truncationError(head);
-    // Deno makes a byte stream of a Blob, but not of bytes.
-    if ("Deno" in globalThis) return createResponse(head, headers, new Blob(pieces));
-    return createResponse(head, headers, pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces));
+  await new Promise((resolve) => {
+    body.on("data", (piece) => pieces.push(piece));
+    body.on("end", resolve);
+    body.on("close", resolve);
   });
+  if (!body.readableEnded || head.abortReason) throw truncationError(head);
+
+  // Deno makes a byte stream of a Blob, but not of bytes.
+  if ("Deno" in globalThis) return createResponse(head, headers, new Blob(pieces));
+
+  const bytes = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
+  return createResponse(head, headers, bytes);
 }
 
 function createResponse(head: ResponseHead, headers: [string, string][], body: BodyInit | null): Response {
@@ -67,6 +82,7 @@ function createResponse(head: ResponseHead, headers: [string, string][], body: B
   try {
     // Only Bun and Deno would accept 101.
     if (status < 200) throw new RangeError(`unexpected status ${status}`);
+
     // The constructor takes no status above 599.
     const response = new Response(body, { status: Math.min(status, 599), statusText, headers });
     return status > 599 ? withFields(response, { status }) : response;
@@ -83,21 +99,34 @@ function truncationError({ abortReason, request }: ResponseHead): unknown {
 function pipeBody(head: ResponseHead): Readable {
   const buffer = new PassThrough({ highWaterMark: readAheadBytesMax });
   const { body } = head;
+
   const finish = (): void => {
     if (buffer.writableEnded) return;
     if (body.readableEnded && head.isComplete() && !head.abortReason) buffer.end();
     else buffer.destroy(truncationError(head) as Error);
   };
-  body.on("end", finish).on("close", finish).pipe(buffer, { end: false });
+
+  body.on("end", finish);
+  body.on("close", finish);
+  body.pipe(buffer, { end: false });
   if (body.destroyed) finish();
+
   // The iterator of `toWebStream` reports the error, whenever it is read.
-  return buffer.on("error", () => {}).on("close", () => buffer.writableEnded || head.cancel());
+  buffer.on("error", () => {});
+  buffer.on("close", () => {
+    if (!buffer.writableEnded) head.cancel();
+  });
+  return buffer;
 }
 
 /** Unlike with `Readable.toWeb`, the socket does not keep an unread stream from being collected. */
 function toWebStream(buffer: Readable, decoders: readonly DecoderFactory[] = []): ReadableStream<Uint8Array> {
   const pieces = decoders.reduce(decode, buffer[Symbol.asyncIterator]() as AsyncIterableIterator<Uint8Array>);
-  const cancel = (): void => void buffer.destroy();
+
+  const cancel = (): void => {
+    buffer.destroy();
+  };
+
   const pull = async (queue: ReadableByteStreamController): Promise<void> => {
     // A decoder can fail or end before its input does.
     const { done, value } = await pieces.next().catch((error: unknown) => {
@@ -105,10 +134,12 @@ function toWebStream(buffer: Readable, decoders: readonly DecoderFactory[] = [])
       throw error;
     });
     if (!done) return queue.enqueue(new Uint8Array(value));
+
     cancel();
     queue.close();
     queue.byobRequest?.respond(0);
   };
+
   const stream = new ReadableStream({ type: "bytes", pull, cancel }, { highWaterMark: 0 });
   unreachableBodies.register(stream, buffer);
   return stream;

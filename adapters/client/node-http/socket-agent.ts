@@ -12,9 +12,11 @@ export function createSocketAgent(socket: Duplex, onIdle: () => void): Agent {
     queueMicrotask(() => socket.emit("connect"));
     return socket;
   };
+
   agent.keepSocketAlive = () => {
     onIdle();
     return Agent.prototype.keepSocketAlive.call(agent, socket);
   };
+
   return agent;
 }
