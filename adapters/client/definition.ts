@@ -36,8 +36,8 @@ export interface RegistrationOptions {
   /** Unique on its agent. Default: name, address, port and a random tag of the process. */
   readonly id?: string;
   /**
-   * The address at which callers reach the instance. Default: that of the client's first agent. The
-   * instance then never moves to another agent.
+   * The address at which callers reach the instance.
+   * Default: that of the client's first agent. The instance then never moves to another agent.
    */
   readonly address?: string;
   /** The port, as a number or a string of digits. Default: none. */
@@ -59,8 +59,8 @@ export interface RegistrationOptions {
   /** Further check definitions. Default: none. */
   readonly checks?: readonly CheckOptions[];
   /**
-   * The agent removes the instance after it has been critical for this long, or "never". Default:
-   * "1m", which is also the minimum that agents apply.
+   * The agent removes the instance after it has been critical for this long, or "never".
+   * Default: "1m", which is also the minimum that agents apply.
    */
   readonly deregisterCriticalServiceAfter?: Duration;
   /** Deregisters the instance when it is aborted. A failure of that goes to `onError`. */

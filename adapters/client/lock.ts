@@ -33,13 +33,13 @@ export interface LockOptions {
   /** Ends the waiting, or aborts the work's signal. The lock is held until the work has settled. */
   readonly signal?: AbortSignal;
   /**
-   * Rejects with "contended" after waiting this long for another holder. 0 tries once. Default: no
-   * limit.
+   * Rejects with "contended" after waiting this long for another holder. 0 tries once.
+   * Default: no limit.
    */
   readonly wait?: Duration;
   /**
-   * The TTL of the lock's session, from the servers' `session_ttl_min` (10 s) to 60 s. Default: 15
-   * s.
+   * The TTL of the lock's session, from the servers' `session_ttl_min` (10 s) to 60 s.
+   * Default: 15 s.
    */
   readonly ttl?: Duration;
   /** The value of the key while the lock is held, such as the address of the holder. */

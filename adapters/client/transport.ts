@@ -57,8 +57,8 @@ export interface ClientOptions {
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * Sends the requests to agents, for example the `fetch` of an embedded agent. Default: the
-   * client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
+   * Sends the requests to agents, for example the `fetch` of an embedded agent.
+   * Default: the client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
    */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** The time limit of one request to one agent. Default: 10 s. */

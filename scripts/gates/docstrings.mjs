@@ -13,7 +13,7 @@ const examplePattern = /^@example\n(.*?)(?=^@|\/$(?!\n))/gms;
 /** The examples of the client's methods use a client without creating it. */
 const declaredClient = 'declare global { const consul: import("proconsul/fetch").NodeFetchClient; }';
 
-/** Writes each `@example` to a module that is named after its place. Returns the project's folder. */
+/** Writes each example to a module that is named after its place. Returns their folder. */
 export function writeExamples(files) {
   const examples = files.flatMap(examplesIn);
   if (examples.length === 0) throw new Error("found no @example, so the search is broken");

@@ -120,7 +120,7 @@ export interface FetchClient extends Client {
    *
    * @throws {ConsulError} `"invalid"` or `"refused"`, as `pickEndpoint` does.
    * @example
-   * for await (const { host } of consul.watchEndpoint("redis")) console.log(`Reconnect to ${host}`);
+   * for await (const { host } of consul.watchEndpoint("redis")) console.log(host);
    */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
 
