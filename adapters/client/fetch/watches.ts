@@ -85,7 +85,9 @@ export class BlockingQueryCache {
     if (isCurrent) return entry.state as State;
 
     entry.waiters++;
-    return this.#refresh(entry, source).finally(() => entry.waiters--);
+    return this.#refresh(entry, source).finally(() => {
+      entry.waiters--;
+    });
   }
 
   async #refresh<Body, State>(entry: Entry, source: () => WatchSource<Body, State>): Promise<State> {
