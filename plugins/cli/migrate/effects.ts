@@ -1,4 +1,5 @@
 /** Sorts the commands in a log of either program by what would be lost with them. */
+import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { isServerAgentToken } from "../../../core/acl/tokens.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { serfHealth } from "../../../core/catalog/model/check-ids.ts";
@@ -19,10 +20,10 @@ export type Effect =
       readonly datacenter: string;
       /** A leader's word on a member of gossip. Undefined if the agent sent the registration. */
       readonly isAlive: boolean | undefined;
-      readonly values: readonly UserValue[];
+      readonly values: readonly UserManagedField[];
     }
   | { readonly kind: "deregister"; readonly node: string; readonly isWholeNode: boolean }
-  | { readonly kind: "builtInPolicies"; readonly values: readonly UserValue[] }
+  | { readonly kind: "builtInPolicies"; readonly values: readonly UserManagedField[] }
   | { readonly kind: PlainEffect };
 
 type PlainEffect =
@@ -37,20 +38,27 @@ type PlainEffect =
   | "write";
 
 /** A part of a record that agents or servers write again, but that only a user changes. */
-export type UserValue = readonly [key: string, value: string];
+export type UserManagedField = readonly [key: string, value: string];
 
 export function tagsValue(
   node: string,
   service: { readonly id: string; readonly tags: readonly unknown[] | undefined },
-): UserValue {
+): UserManagedField {
   return [JSON.stringify([node, service.id]), JSON.stringify(service.tags ?? [])];
 }
 
-export function policyValue({ id, name, description }: Readonly<Record<"id" | "name" | "description", string>>): UserValue {
+export function policyValue({
+  id,
+  name,
+  description,
+}: Readonly<Record<"id" | "name" | "description", string>>): UserManagedField {
   return [id, `${name} ${description}`];
 }
 
-export const isBuiltInId = (id: string): boolean => /^0{8}(-0{4}){3}-0{11}[12]$/.test(id);
+/** Whether an ID is that of an ACL record that the servers create themselves. */
+export function isBuiltInId(id: string): boolean {
+  return id === managementPolicyId || id === readOnlyPolicyId || id === anonymousToken.accessor;
+}
 
 interface Registration extends Pick<RegisterCommand, "node" | "id" | "datacenter" | "nodeMeta"> {
   readonly service: Pick<ServiceFields, "id" | "tags" | "enableTagOverride"> | undefined;
