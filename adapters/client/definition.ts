@@ -23,32 +23,45 @@ import {
 } from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 
+const httpUrlPattern = /^https?:\/\//;
 const ttlDefault = 15_000;
 const deregisterAfterDefault = 60_000;
 /** Tells apart processes that share a port. Their PIDs can be equal, in containers. */
 export const processTag: string = Math.random().toString(36).slice(2, 8);
 
+/** The instance that `register` registers. */
 export interface RegistrationOptions {
+  /** The name of the service. */
   readonly name: string;
   /** Unique on its agent. Default: name, address, port and a random tag of the process. */
   readonly id?: string;
-  /** Default: that of the client's first agent. The instance then never moves to another agent. */
+  /**
+   * The address at which callers reach the instance.
+   * Default: that of the client's first agent. The instance then never moves to another agent.
+   */
   readonly address?: string;
-  /** A number, or its digits. */
+  /** The port, as a number or a string of digits. Default: none. */
   readonly port?: number | string;
+  /** Labels by which callers can select instances. Default: none. */
   readonly tags?: readonly string[];
+  /** Key-value pairs that callers can read and filter by. Default: none. */
   readonly meta?: Readonly<Record<string, string>>;
   /** The instance's share of the calls in each state. Default: 1. */
   readonly weights?: { readonly passing?: number; readonly warning?: number };
   /** The instance becomes critical when its process is silent for this long. Default: 15 s. */
   readonly ttl?: Duration;
   /**
-   * A definition, or a function that is called three times per `ttl`. The instance is critical
-   * while that throws, or returns an Error, a failed Response, or a falsy value but undefined.
+   * A check definition, or a function that is called three times per `ttl`. The function can return
+   * "warning" or "critical". The instance is also critical if the function throws, or returns an
+   * Error, a failed Response, or a falsy value other than undefined.
    */
   readonly check?: CheckOptions | (() => unknown);
+  /** Further check definitions. Default: none. */
   readonly checks?: readonly CheckOptions[];
-  /** A duration, or "never". Default: "1m", to which agents also raise a shorter time. */
+  /**
+   * The agent removes the instance after it has been critical for this long, or "never".
+   * Default: "1m", which is also the minimum that agents apply.
+   */
   readonly deregisterCriticalServiceAfter?: Duration;
   /** Deregisters the instance when it is aborted. A failure of that goes to `onError`. */
   readonly signal?: AbortSignal;
@@ -57,30 +70,50 @@ export interface RegistrationOptions {
 /** A check as in a file: `ttl`, or `interval` and one of `http`, `tcp`, `grpc` and `type`. */
 export type CheckOptions = InBothCases<CheckFields>;
 
+/** The fields of a check definition. */
 interface CheckFields {
+  /** Unique on its agent. Default: the agent derives it from the instance's ID. */
   readonly id?: string;
+  /** A name for people. Default: the agent derives it from the service's name. */
   readonly name?: string;
+  /** A description for people. */
   readonly notes?: string;
   /** The status before the first result. Default: "critical". */
   readonly status?: string;
+  /** A URL to request. A status of 2xx passes, 429 is a warning, and all else is critical. */
   readonly http?: string;
+  /** The method of an HTTP check. Default: "GET". */
   readonly method?: string;
+  /** The request headers of an HTTP check. */
   readonly header?: Readonly<Record<string, readonly string[]>>;
+  /** The request body of an HTTP check. */
   readonly body?: string;
+  /** The "host:port" that must accept a TCP connection. */
   readonly tcp?: string;
+  /** The "host:port" or "host:port/service" to ask with gRPC's health protocol. */
   readonly grpc?: string;
+  /** Uses TLS for a gRPC check. Default: false. */
   readonly grpcUseTls?: boolean;
+  /** Accepts any certificate in an HTTPS or gRPC check. Default: false. */
   readonly tlsSkipVerify?: boolean;
   /** A check type that a plugin of the agent provides, such as "redis". */
   readonly type?: string;
   /** The settings of that type. They are sent as JSON, and the agent validates them. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** The client updates the first such check that has no `id`. The program updates the others. */
+  /**
+   * The check becomes critical if it gets no update for this long. The client updates the first TTL
+   * check that has no `id`. The program must update the others.
+   */
   readonly ttl?: Duration;
+  /** The time between two runs. Every check needs it, except for a TTL check. */
   readonly interval?: Duration;
+  /** The time limit of one run. Default: 10 s for HTTP, TCP and gRPC. */
   readonly timeout?: Duration;
+  /** The number of successes in a row after which the check passes. Default: one is enough. */
   readonly successBeforePassing?: number;
+  /** The number of failures in a row after which the check is critical. Default: one is enough. */
   readonly failuresBeforeCritical?: number;
+  /** The agent removes the instance after this check has been critical for this long. */
   readonly deregisterCriticalServiceAfter?: Duration;
 }
 
@@ -89,7 +122,7 @@ const checkFields = optionsOf<CheckFields>({
   name: nonEmpty,
   notes: string,
   status: oneOf("passing", "warning", "critical"),
-  http: rule<string>("a URL", (url) => /^https?:\/\//.test(url)),
+  http: rule<string>("a URL", (url) => httpUrlPattern.test(url)),
   method: nonEmpty,
   header: mapOf(listOf(string)),
   body: string,
@@ -106,11 +139,15 @@ const checkFields = optionsOf<CheckFields>({
   failuresBeforeCritical: integer(),
   deregisterCriticalServiceAfter: period,
 });
-/** Of several targets, an agent would check only one. */
-const singleKind = rule<CheckFields>(
-  "ttl, or interval and one of http, tcp, grpc, type",
-  ({ ttl, interval, http, tcp, grpc, type }) => [ttl, http, tcp, grpc, type].filter(Boolean).length === 1 && !ttl !== !interval,
-);
+
+/** An agent would check only one of several targets, so a definition must have exactly one. */
+function hasSingleKind({ ttl, interval, http, tcp, grpc, type }: CheckFields): boolean {
+  const kinds = [ttl, http, tcp, grpc, type].filter(Boolean);
+  if (kinds.length !== 1) return false;
+  return ttl ? !interval : Boolean(interval);
+}
+
+const singleKind = rule<CheckFields>("ttl, or interval and one of http, tcp, grpc, type", hasSingleKind);
 const checkDefinition: Rule<CheckOptions> = (value, name) => singleKind(checkFields(value, name), name);
 
 export const registrationRules: Rules<RegistrationOptions> = {
@@ -122,7 +159,7 @@ export const registrationRules: Rules<RegistrationOptions> = {
   meta: mapOf(string),
   weights: optionsOf<NonNullable<RegistrationOptions["weights"]>>({ passing: integer(1), warning: integer() }),
   ttl: period,
-  check: (value, name) => (typeof value === "function" ? callback : checkDefinition)(value, name),
+  check: (value, name) => (typeof value === "function" ? callback(value, name) : checkDefinition(value, name)),
   signal: abortSignal,
   checks: listOf(checkDefinition),
   deregisterCriticalServiceAfter: (value, name) => (value === "never" || value === Infinity ? Infinity : period(value, name)),
@@ -130,7 +167,8 @@ export const registrationRules: Rules<RegistrationOptions> = {
 
 /** Separates the function, which the client calls, from the definitions, which the agent gets. */
 export function splitChecks({ check, checks = [] }: RegistrationOptions): [(() => unknown) | undefined, readonly CheckOptions[]] {
-  return typeof check === "object" ? [undefined, [...checks, check]] : [check, checks];
+  if (typeof check === "object") return [undefined, [...checks, check]];
+  return [check, checks];
 }
 
 export interface Definition {
@@ -138,6 +176,7 @@ export interface Definition {
   readonly id: string;
   readonly address: string | undefined;
   readonly port: number | undefined;
+  /** The program gave the ID. A default ID ends with the tag of the process. */
   readonly hasChosenId: boolean;
   /** The TTL checks that the program updates. */
   readonly manualChecks: readonly CheckOptions[];
@@ -150,23 +189,30 @@ export interface Definition {
 /** Throws "invalid". Agents read the keys of a body in any letter case. */
 export function parseRegistration(given: RegistrationOptions): Definition {
   const { signal: _, ...options } = parseOptions(registrationRules, given);
-  const { name, address, port, id = [name, address, port, processTag].filter(Boolean).join("-") } = options;
+  const { name, address, port } = options;
   parseArgument(nonEmpty, name, "options.name");
+  const id = options.id ?? [name, address, port, processTag].filter(Boolean).join("-");
+
   const [check, checks] = splitChecks(options);
-  const own = checks.find((each) => each.ttl && !each.id);
-  const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...own };
-  const notesWith = (uid: string) => [own?.notes, uid].filter(Boolean).join(" ");
-  const body = (status: string, uid: string) => ({
-    ...options,
-    id,
-    // These two belong to the check.
-    ttl: undefined,
-    deregisterCriticalServiceAfter: undefined,
-    weights: { passing: 1, warning: 1, ...options.weights },
-    check: checkBody({ ...own, id: `service:${id}`, notes: notesWith(uid), status, ttl, deregisterCriticalServiceAfter }),
-    checks: checks.filter((each) => each !== own).map(checkBody),
-  });
+  const heartbeatCheck = checks.find((each) => each.ttl && !each.id);
+  const otherChecks = checks.filter((each) => each !== heartbeatCheck);
   const manualChecks = checks.filter((each) => each.ttl && each.id);
+  const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...heartbeatCheck };
+
+  function body(status: string, uid: string): object {
+    const notes = [heartbeatCheck?.notes, uid].filter(Boolean).join(" ");
+    return {
+      ...options,
+      id,
+      // These two belong to the check.
+      ttl: undefined,
+      deregisterCriticalServiceAfter: undefined,
+      weights: { passing: 1, warning: 1, ...options.weights },
+      check: checkBody({ ...heartbeatCheck, id: `service:${id}`, notes, status, ttl, deregisterCriticalServiceAfter }),
+      checks: otherChecks.map(checkBody),
+    };
+  }
+
   return {
     name,
     id,
@@ -181,7 +227,8 @@ export function parseRegistration(given: RegistrationOptions): Definition {
 }
 
 function checkBody({ id, ...fields }: CheckOptions): object {
-  for (const key of ["ttl", "interval", "timeout", "deregisterCriticalServiceAfter"] as const)
+  for (const key of ["ttl", "interval", "timeout", "deregisterCriticalServiceAfter"] as const) {
     fields[key] = Number.isFinite(fields[key]) ? `${fields[key]}ms` : undefined;
+  }
   return { ...fields, checkId: id };
 }
