@@ -33,9 +33,11 @@ export type TransactionResult =
 
 /** An operation that caused a rollback. */
 export interface FailedOperation {
-  /** Its position in the transaction, from 0. */
+  /** The position of the operation in the transaction, counted from 0. */
   readonly position: number;
+  /** The verb of the operation. */
   readonly verb: KvOperation["verb"];
+  /** The key of the operation. */
   readonly key: string;
   /** The server's reason, such as `key "a" exists`. */
   readonly message: string;
@@ -88,19 +90,25 @@ export async function runTransaction(
   const operations = parseArgument(listOf(operationRule), given, "operations");
   const options = parseOptions(callRules, givenOptions);
 
+  const encoded = await Promise.all(operations.map(encodeOperation));
   const { Results, Errors } = await transport.send<RawOutcome>("/v1/txn", {
     ...options,
     method: "PUT",
-    body: stringifyWithExactFlags(await Promise.all(operations.map(encodeOperation))),
+    body: stringifyWithExactFlags(encoded),
     parse: parseOutcome,
     acceptedStatus: rollbackStatus,
   });
-  if (!Errors?.length) return { ok: true, entries: (Results ?? []).map(({ KV }) => entryOf(KV)) };
+
+  if (!Errors?.length) {
+    const entries = (Results ?? []).map(({ KV }) => entryOf(KV));
+    return { ok: true, entries };
+  }
 
   const errors = Errors.map(({ OpIndex, What }) => {
     const { verb, key } = operations[OpIndex]!;
     return { position: OpIndex, verb, key, message: What };
   });
+
   return { ok: false, errors };
 }
 
