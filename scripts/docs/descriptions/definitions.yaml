@@ -90,11 +90,12 @@ Check definitions:
   check.method: The method of an HTTP check. The default is GET.
   check.header: The headers of an HTTP check, each with a list of values.
   check.body: The body of the request of an HTTP check.
-  check.disable_redirects: Makes an HTTP check treat a redirect as the final response, instead of following it.
+  check.disable_redirects: Makes an HTTP check treat a redirect as the final response, instead of
+    following it.
   check.tcp: A `HOST:PORT` to connect to. The check passes if the connection is accepted.
   check.tcp_use_tls: Makes a TCP check also complete a TLS handshake.
-  check.udp: A `HOST:PORT` to send a datagram to. The check passes whether or not a response arrives, and is
-    critical if the datagram is refused.
+  check.udp: A `HOST:PORT` to send a datagram to. The check passes whether or not a response
+    arrives, and is critical if the datagram is refused.
   check.grpc: A `HOST:PORT` or `HOST:PORT/SERVICE` to query with gRPC's health checking protocol.
   check.grpc_use_tls: Makes a gRPC check use TLS.
   check.h2ping: A `HOST:PORT` that must answer a PING frame of HTTP/2.
@@ -114,14 +115,15 @@ Check definitions:
   check.ttl: Defines a check that the application updates itself, for example with
     `/v1/agent/check/pass/ID`. It becomes critical after this long without an update.
   check.alias_service: Defines a check that mirrors the health of the instance with this ID.
-  check.alias_node: The node of `check.alias_service`, if that service is on another node. On its own, this key defines a check that
-    mirrors the health of that node.
+  check.alias_node: The node of `check.alias_service`, if that service is on another node. On its
+    own, this key defines a check that mirrors the health of that node.
   check.success_before_passing: The number of successes in a row after which the check passes. By
     default one is enough.
   check.failures_before_warning: The number of failures in a row after which the check warns. It may not
     exceed `check.failures_before_critical`.
   check.failures_before_critical: The number of failures in a row after which the check is critical. By
     default one is enough.
-  check.deregister_critical_service_after: Removes the service when this check has been critical for this long. The minimum is one minute.
+  check.deregister_critical_service_after: Removes the service when this check has been critical for
+    this long. The minimum is one minute.
   check.output_max_size: The number of bytes of output that are kept, if it is lower than
     `check_output_max_size`.

@@ -5,8 +5,8 @@
 
 The node:
   node_name: The name of this node, which must be unique in the cluster. The default is the host name.
-  node_id: A UUID that identifies this node permanently. By default the agent generates one, and stores it
-    in its data directory.
+  node_id: A UUID that identifies this node permanently. By default the agent generates one, and
+    stores it in its data directory.
   disable_host_node_id: Generates a random node ID. If false, the ID is derived from the machine's ID.
   locality.region: The region of this node. The catalog stores and returns it; only Envoy routes by it.
   locality.zone: The zone of this node within its region.
@@ -32,14 +32,19 @@ Servers:
   server: Makes this agent a server, which holds the replicated state and takes part in Raft.
   bootstrap_expect: The number of servers to wait for before the first leader is elected. Give all
     servers of a new cluster the same number.
-  bootstrap: Lets this server elect itself as the leader of a new cluster. Set it on at most one server per datacenter.
+  bootstrap: Lets this server elect itself as the leader of a new cluster. Set it on at most one
+    server per datacenter.
   read_replica: Makes this server receive the Raft log and serve reads, without voting.
-  restore: The path of a snapshot to initialize a new cluster from. The servers serve no catalog data until it is restored. A cluster that already has state ignores this key.
-  restore_partial: Lets `restore` skip the data that Proconsul does not support, instead of rejecting the
-    snapshot.
-  snapshot_copy: Makes this agent a read-only server without gossip, which serves the snapshot that you load with `consul snapshot restore`.
-  performance.raft_multiplier: Sets fixed Raft timeouts, on a scale from 1 to 10. The heartbeat and election
-    timeouts are this many seconds, and the leader's lease is half as long. By default the timeouts correspond to a multiplier of 5, but [the heartbeat timeout adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
+  restore: The path of a snapshot to initialize a new cluster from. The servers serve no catalog
+    data until it is restored. A cluster that already has state ignores this key.
+  restore_partial: Lets `restore` skip the data that Proconsul does not support, instead of
+    rejecting the snapshot.
+  snapshot_copy: Makes this agent a read-only server without gossip, which serves the snapshot that
+    you load with `consul snapshot restore`.
+  performance.raft_multiplier: Sets fixed Raft timeouts, on a scale from 1 to 10. The heartbeat and
+    election timeouts are this many seconds, and the leader's lease is half as long. By default the
+    timeouts correspond to a multiplier of 5, but [the heartbeat timeout
+    adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s.
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.
@@ -113,8 +118,10 @@ Ports:
 Joining and leaving:
   retry_join: Agents to join, retried until the join succeeds. An entry is `HOST`, `HOST:PORT`, or
     `provider=NAME key=value …` for an auto-join provider; `consul discover` describes the providers.
-  retry_interval: The time between the attempts of `retry_join` that are logged and counted. The agent also retries in between, without logging those attempts.
-  retry_max: How many times `retry_join` is retried before the agent gives up and exits. 0 means no limit.
+  retry_interval: The time between the attempts of `retry_join` that are logged and counted. The
+    agent also retries in between, without logging those attempts.
+  retry_max: How many times `retry_join` is retried before the agent gives up and exits. 0 means no
+    limit.
   start_join: Agents to join at startup. The agent does not start if it can join none of them.
   retry_join_wan: Servers of other datacenters to join, in the same way as `retry_join`.
   retry_interval_wan: The time between the attempts of `retry_join_wan`.
@@ -126,8 +133,10 @@ Joining and leaving:
     there under the same name.
   atlas_infrastructure: The name under which agents register for `atlas_join`, such as
     `me/infrastructure`.
-  atlas_endpoint: The URL of the rendezvous server for `atlas_join`. The default is the environment variable `ATLAS_ENDPOINT`.
-  atlas_token: The token for the rendezvous server. The default is the environment variable `ATLAS_TOKEN`.
+  atlas_endpoint: The URL of the rendezvous server for `atlas_join`. The default is the environment
+    variable `ATLAS_ENDPOINT`.
+  atlas_token: The token for the rendezvous server. The default is the environment variable
+    `ATLAS_TOKEN`.
   rejoin_after_leave: Makes the agent join the members that it knew before it stopped, even if it had
     left the cluster.
   leave_on_terminate: Makes the agent leave the cluster before it stops on SIGTERM. The default is true
@@ -160,8 +169,8 @@ Gossip:
     messages in each round of gossip.
   gossip_lan.probe_interval, gossip_wan.probe_interval: The time between two probes, each of which
     tests whether one member is alive.
-  gossip_lan.probe_timeout, gossip_wan.probe_timeout: How long a probe waits for a direct response before
-    it asks other members to try.
+  gossip_lan.probe_timeout, gossip_wan.probe_timeout: How long a probe waits for a direct response
+    before it asks other members to try.
   gossip_lan.suspicion_mult, gossip_wan.suspicion_mult: Scales the time that a suspected member has to
     refute the suspicion before it is declared failed. The time also grows with the probe interval
     and with the logarithm of the number of members.
@@ -182,11 +191,12 @@ Services, checks and watches:
     registered over HTTP, in addition to those whose plugin allows it. Anyone who may register a
     check can then run these types as the agent, with settings of their choice.
   check_output_max_size: The number of bytes of a check's output that are kept.
-  check_update_interval: Delays the write to the catalog when only the output of a check has changed,
-    by 0.5 to 1.5 times this duration. A status change is always written immediately. With 0, changed output is also written immediately.
+  check_update_interval: Delays the write to the catalog when only the output of a check has
+    changed, by 0.5 to 1.5 times this duration. A status change is always written immediately. With
+    0, changed output is also written immediately.
   discard_check_output: Drops the output of checks, so that changing output causes no writes.
-  disable_remote_repair: Rejects the repair requests that other agents forward, such as `consul maint -node` and
-    `consul checks run -node`.
+  disable_remote_repair: Rejects the repair requests that other agents forward, such as `consul
+    maint -node` and `consul checks run -node`.
   disable_remote_exec: Ignores the commands that `consul exec` sends.
   watches: Watches that the agent runs. Each has a `type` and its parameters, as in `consul watch`, and
     either a command in `args`, or `handler_type = "http"` with a URL in `http_handler_config.path`.
@@ -209,12 +219,14 @@ DNS:
   dns_config.use_cache: Answers lookups from the agent's cache, which blocking queries keep up to date.
   dns_config.cache_max_age: How long the result of a prepared query is reused under
     `dns_config.use_cache`. 0 means one second.
-  dns_config.serve_stale_max_age: How long a client agent that cannot reach any server answers service lookups from its last known state. 0 disables these stale responses.
-  dns_config.a_record_limit: The maximum number of A or AAAA records in the response to a service query. 0 means as many as
-    the other limits allow.
-  dns_config.udp_answer_limit: The maximum number of records in a UDP response to a client that accepts only 512 bytes.
-    Values above 8 count as 8.
-  dns_config.enable_truncate: Sets the TC (truncated) flag on a UDP response that omits instances, so that the client retries over TCP.
+  dns_config.serve_stale_max_age: How long a client agent that cannot reach any server answers
+    service lookups from its last known state. 0 disables these stale responses.
+  dns_config.a_record_limit: The maximum number of A or AAAA records in the response to a service
+    query. 0 means as many as the other limits allow.
+  dns_config.udp_answer_limit: The maximum number of records in a UDP response to a client that
+    accepts only 512 bytes. Values above 8 count as 8.
+  dns_config.enable_truncate: Sets the TC (truncated) flag on a UDP response that omits instances,
+    so that the client retries over TCP.
   dns_config.disable_compression: Disables name compression in DNS responses.
   dns_config.enable_additional_node_meta_txt: Adds a node's metadata to responses, as TXT records in the
     additional section. Queries for TXT records always return the metadata.
@@ -237,14 +249,16 @@ HTTP and the web UI:
     HTTP/2 allows at most 256 KiB.
   http_config.use_cache: Lets requests use the agent's cache with `?cached`. If false, the parameter is
     ignored.
-  disable_http_unprintable_char_filter: Allows unprintable characters in event names, and in the names of keys that are written.
+  disable_http_unprintable_char_filter: Allows unprintable characters in event names, and in the
+    names of keys that are written.
   use_streaming_backend: Lets a client agent subscribe to the changes of services, and answer health
     queries and DNS queries from materialized views. If false, the agent fetches complete lists.
   default_query_time: How long a blocking query waits if it has no `?wait`.
   max_query_time: The maximum time that a blocking query may wait.
-  discovery_max_stale: If above 0, service discovery reads that specify no consistency mode may be served by any server whose last contact with the leader is at most this old.
-  cache.entry_fetch_rate: How many times per second the agent may fetch one cache entry from the servers.
-    By default there is no limit.
+  discovery_max_stale: If above 0, service discovery reads that specify no consistency mode may be
+    served by any server whose last contact with the leader is at most this old.
+  cache.entry_fetch_rate: How many times per second the agent may fetch one cache entry from the
+    servers. By default there is no limit.
   cache.entry_fetch_max_burst: How many times an entry may be fetched in a burst before
     `cache.entry_fetch_rate` applies.
   ui_config.enabled: Serves the built-in web UI on the ports of HTTP and HTTPS.
@@ -254,7 +268,8 @@ HTTP and the web UI:
     named `service` on each service, and fills in `{{Service.Name}}` and `{{Datacenter}}`.
 
 Limits:
-  limits.http_max_conns_per_client: The maximum number of open HTTP connections per IP address. Additional connections get a 429 response. 0 turns this limit off.
+  limits.http_max_conns_per_client: The maximum number of open HTTP connections per IP address.
+    Additional connections get a 429 response. 0 turns this limit off.
   limits.https_handshake_timeout: How long a client of HTTPS may take for the TLS handshake.
   limits.kv_max_value_size: The maximum size of a value in the key-value store, in bytes. The agent that
     receives the HTTP request enforces the limit and returns 413, so set it on client agents too.
@@ -262,7 +277,8 @@ Limits:
     `limits.kv_max_value_size` is larger, it applies instead.
   limits.rpc_rate: How many requests per second this agent may send to the servers. A negative
     number means no limit. Session renewals are counted separately, at the same rate.
-  limits.rpc_max_burst: How many requests this agent may send in a burst before `limits.rpc_rate` applies.
+  limits.rpc_max_burst: How many requests this agent may send in a burst before `limits.rpc_rate`
+    applies.
   limits.request_limits.mode: What a server does with requests beyond its
     [request rate limits](limits.md#request-rate-limits). `disabled` counts nothing, `permissive` logs
     and counts them, and `enforcing` also rejects them. Client agents ignore it.
@@ -270,8 +286,8 @@ Limits:
     together. The burst size is ten times this rate. A negative number means no limit.
   limits.request_limits.write_rate: How many writes per second this server accepts from all callers
     together. The burst size is ten times this rate. A negative number means no limit.
-  limits.rpc_max_conns_per_client: The maximum number of connections that one IP address may have open at the server
-    port. 0 turns this limit off.
+  limits.rpc_max_conns_per_client: The maximum number of connections that one IP address may have
+    open at the server port. 0 turns this limit off.
   limits.rpc_handshake_timeout: How long a new connection to the server port may take to announce its
     protocol, and to complete the TLS handshake.
 
@@ -291,12 +307,14 @@ Access control:
     is set.
   acl.default_policy: The policy for requests that match no rule, `allow` or `deny`. The default is
     `allow`.
-  acl.down_policy: The policy that applies while a token cannot be resolved because the servers are unreachable. `extend-cache`, the
-    default, keeps using expired cache entries, and `async-cache` also renews them in the
-    background. The other values are `allow` and `deny`.
-  acl.token_ttl: How long an agent caches a token that it fetched from the servers. The default is 30 seconds.
+  acl.down_policy: The policy that applies while a token cannot be resolved because the servers are
+    unreachable. `extend-cache`, the default, keeps using expired cache entries, and `async-cache`
+    also renews them in the background. The other values are `allow` and `deny`.
+  acl.token_ttl: How long an agent caches a token that it fetched from the servers. The default is
+    30 seconds.
   acl.policy_ttl: How long an agent caches a policy that it fetched from the servers.
-  acl.role_ttl: How long an agent caches a role that it fetched from the servers. The default is 30 seconds.
+  acl.role_ttl: How long an agent caches a role that it fetched from the servers. The default is 30
+    seconds.
   acl.enable_key_list_policy: Requires the permission `list` on a prefix to list its keys. It is off by
     default.
   acl.enable_token_persistence: Keeps the tokens of `consul acl set-agent-token` in the data directory,
@@ -305,7 +323,9 @@ Access control:
     the primary one. It is off by default.
   acl.issue_agent_tokens: Makes this server create an agent token for itself, and one for each client
     agent that joins with a join code. It is only for servers of the primary datacenter.
-  acl.tokens.initial_management: The secret of a management token that the leader of the primary datacenter creates, as an alternative to `consul acl bootstrap`. While this key is set, each new leader recreates the token if it was deleted.
+  acl.tokens.initial_management: The secret of a management token that the leader of the primary
+    datacenter creates, as an alternative to `consul acl bootstrap`. While this key is set, each new
+    leader recreates the token if it was deleted.
   acl.tokens.default: The token for requests that have no token.
   acl.tokens.agent: The token for the agent's own work, such as registering its node and sending its
     coordinate.
@@ -364,11 +384,12 @@ TLS:
   auto_encrypt.ip_san: Additional IP addresses for the certificate of `auto_encrypt.tls`.
 
 Connect and config entries:
-  connect.enabled: Enables the certificate authority for services. The setting has an effect only on servers.
+  connect.enabled: Enables the certificate authority for services. The setting has an effect only on
+    servers.
   connect.ca_provider: The provider of that authority. Only `consul`, the default, works.
   connect.ca_config: Settings of that authority, such as `leaf_cert_ttl`, `private_key_type`,
-    `private_key` and `root_cert`. They apply only until the first root certificate is created. Later, use
-    `consul connect ca set-config`.
+    `private_key` and `root_cert`. They apply only until the first root certificate is created.
+    Later, use `consul connect ca set-config`.
   default_intention_policy: The policy for connections that match no intention, `allow` or `deny`.
     The default is `acl.default_policy` if ACLs are on, and otherwise `allow`.
   config_entries.bootstrap: Config entries that the leader of the primary datacenter writes if they do
@@ -379,9 +400,12 @@ Connect and config entries:
 Logs:
   log_level: The least severe level that is logged, which is `trace`, `debug`, `info`, `warn` or `err`,
     in upper or lower case.
-  log_json: Changes the format of the log to one JSON object per line. This includes the banner, errors
-    during the start, and what plugins print with `console.log`. Errors in the command line, or in a configuration file that cannot be parsed, are printed as JSON only if you use the flag. The error for an argument or variable that is not UTF-8 remains plain text.
-  log_file: Also writes the log to files. The value is a directory, or a path from which the file names are derived.
+  log_json: Changes the format of the log to one JSON object per line. This includes the banner,
+    errors during the start, and what plugins print with `console.log`. Errors in the command line,
+    or in a configuration file that cannot be parsed, are printed as JSON only if you use the flag.
+    The error for an argument or variable that is not UTF-8 remains plain text.
+  log_file: Also writes the log to files. The value is a directory, or a path from which the file
+    names are derived.
   log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
   log_rotate_duration: The age at which a new log file is started. The default is 24 hours.
   log_rotate_max_files: How many older log files are kept. 0 keeps all, and a negative number none.

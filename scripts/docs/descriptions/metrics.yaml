@@ -7,7 +7,8 @@ The agent:
   runtime.alloc_bytes: The bytes in use on the JavaScript heap.
   runtime.sys_bytes: The resident memory of the process, in bytes.
   checks.waiting: The health checks that are due, and wait because too many others are running.
-  registrations.cannot_write: 1 while the agent cannot write an applied change of its services or checks to disk, and otherwise 0. A restart may undo such a change.
+  registrations.cannot_write: 1 while the agent cannot write an applied change of its services or
+    checks to disk, and otherwise 0. A restart may undo such a change.
   audit.dropped: Entries that [the audit log](../guides/audit-log.md#when-entries-are-dropped) or a
     plugin's audit sink has dropped.
   agent.warnings: The number of the agent's current warnings that have this `code` and `severity`. The series
@@ -24,22 +25,25 @@ The agent:
   acl.token.cache_hit: Tokens that were resolved from the cache. Client agents have this cache, and so do the servers of a
     secondary datacenter without token replication.
   acl.token.cache_miss: Tokens that were not in that cache, or whose TTL had expired.
-  agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` covers the agent's own certificate, and `agent.tls.ca.expiry` the CA certificate that expires first. If HTTPS uses separate files, `agent.tls.https_cert.expiry` and `agent.tls.https_ca.expiry` cover those files.
+  agent.tls.<name>.expiry: The seconds until a certificate expires. `agent.tls.cert.expiry` covers
+    the agent's own certificate, and `agent.tls.ca.expiry` the CA certificate that expires first. If
+    HTTPS uses separate files, `agent.tls.https_cert.expiry` and `agent.tls.https_ca.expiry` cover
+    those files.
   client.rpc: Requests that this agent has sent to the servers.
   client.rpc.exceeded: Requests that were rejected because of `limits.rpc_rate`.
   client.rpc.failed: Calls of a client agent that got no response from the server in the label.
     Calls for which the agent knew no server are counted without the label.
 
 HTTP:
-  api.http: The time to respond to a request, including the wait of a blocking query. `path` is the route with `_` for each
-    slash, and without the part that varies, such as `v1_kv_`.
+  api.http: The time to respond to a request, including the wait of a blocking query. `path` is the
+    route with `_` for each slash, and without the part that varies, such as `v1_kv_`.
   client.api.<call>: Requests to the catalog's routes. The calls are `catalog_register`,
     `catalog_deregister`, `catalog_datacenters`, `catalog_nodes`, `catalog_services`,
     `catalog_service_nodes`, `catalog_connect_service_nodes` and `catalog_node_services`.
   client.api.success.<outcome>: Requests to the catalog's routes that got a status below 400, by call.
     `catalog_connect_service_nodes` is counted as `catalog_service_nodes`.
-  client.rpc.error.<outcome>: Requests to the catalog's routes that got a status of 500 or above, by call, except for
-    `catalog_nodes`.
+  client.rpc.error.<outcome>: Requests to the catalog's routes that got a status of 500 or above, by
+    call, except for `catalog_nodes`.
 
 DNS:
   dns.domain_query: The time to answer a DNS query for the agent's domain.
@@ -47,12 +51,14 @@ DNS:
   dns.query: The time to answer a query of either kind. `type` is its record type, such as `A` or `SRV`. Rare types are
     counted as `OTHER`.
   dns.stale_queries: Lookups whose server had had no contact with the leader for more than 5 seconds.
-  dns.stale_answers: Responses that a client agent served from its last known state, because no server responded.
+  dns.stale_answers: Responses that a client agent served from its last known state, because no
+    server responded.
   dns.queries_dropped: Queries that were dropped because too many others were waiting.
   dns.connections_refused: TCP connections that were closed because too many were open.
   dns.zone_lookups_refused: Queries that got SERVFAIL because a plugin's zone had too many lookups in
     progress.
-  dns.recursions_refused: Queries that were not forwarded to a recursor because too many others were in progress.
+  dns.recursions_refused: Queries that were not forwarded to a recursor because too many others were
+    in progress.
 
 Servers:
   server.isLeader: 1 on the leader, and 0 on other servers.
@@ -96,7 +102,8 @@ Requests to servers:
   rpc.request_error: RPC requests that returned an error.
   rpc.rate_limit.exceeded: Requests beyond `limits.request_limits`, with the labels `limit_type`, `op`
     and `mode`. In permissive mode they were still served.
-  rpc.rate_limit.log_dropped: Requests over the rate limit that were not logged, because another such request had just been logged.
+  rpc.rate_limit.log_dropped: Requests over the rate limit that were not logged, because another
+    such request had just been logged.
   rpc.server.call: The time of a call to this server, by RPC method. Requests to the server's own HTTP API and DNS count
     under the method that a client agent would call. **It is off unless `telemetry.prefix_filter` has
     `+consul.rpc.server.call`.** Only reads have the labels `allow_stale` and `blocking`. A datacenter that the server does
@@ -141,14 +148,17 @@ Requests to servers:
 The service mesh:
   mesh.active-root-ca.expiry: The seconds until the root certificate of the mesh expires. The leader reports it, once the
     certificate authority is in use.
-  mesh.active-signing-ca.expiry: The seconds until the certificate that signs service certificates expires. It is the root in the primary
-    datacenter, and an intermediate certificate in the others.
+  mesh.active-signing-ca.expiry: The seconds until the certificate that signs service certificates
+    expires. It is the root in the primary datacenter, and an intermediate certificate in the
+    others.
   leaf-certs.entries_count: The certificates of services that this agent holds.
-  cache.connect-ca-root.hit, consul.cache.connect-ca-root.hit: Reads of the mesh's roots that the agent's cache served immediately.
+  cache.connect-ca-root.hit, consul.cache.connect-ca-root.hit: Reads of the mesh's roots that the
+    agent's cache served immediately.
   cache.connect-ca-root.miss_new, consul.cache.connect-ca-root.miss_new: Reads for which the cache had to fetch the roots.
   cache.connect-ca-root.miss_block, consul.cache.connect-ca-root.miss_block: Blocking queries that waited for a change of the
     roots.
-  cache.connect-ca-root.fetch_success, consul.cache.connect-ca-root.fetch_success: The fetches in `cache.fetch_success` that returned the roots.
+  cache.connect-ca-root.fetch_success, consul.cache.connect-ca-root.fetch_success: The fetches in
+    `cache.fetch_success` that returned the roots.
 
 Raft:
   raft.peers: The servers in the Raft configuration, including this one. The leader reports it.
@@ -158,8 +168,9 @@ Raft:
   raft.last_index: The index of the last entry in this server's log.
   raft.applied_index: The index of the last entry that this server has applied.
   raft.cannot_write: 1 while this server cannot write its log or a snapshot that it needs, or a write hangs, and 0 otherwise.
-  raft.heartbeat_timeout: How long the followers now wait for a silent leader, in milliseconds. Without
-    `raft_multiplier`, it is 800 in a stable cluster, and grows to at most 5000 after the leader has paused.
+  raft.heartbeat_timeout: How long the followers now wait for a silent leader, in milliseconds.
+    Without `raft_multiplier`, it is 800 in a stable cluster, and grows to at most 5000 after the
+    leader has paused.
   raft.barrier: The attempts of a new leader to commit its first entry.
   raft.verify_leader: Requests to confirm that the leader still leads.
   raft.leader.lastContact: The time since the leader last heard from a voter, measured for each of them
@@ -172,12 +183,14 @@ Raft:
   raft.candidate.preElectSelf: The time that this server spent in a pre-vote.
   raft.candidate.electSelf: The time that this server spent in an election, after the pre-vote.
   raft.transition.heartbeat_timeout: How many times this server has begun an election or a pre-vote.
-  raft.transition.leader_lease_timeout: How many times this server has stopped leading without knowing a new
-    leader.
+  raft.transition.leader_lease_timeout: How many times this server has stopped leading without
+    knowing a new leader.
   raft.replication.appendEntries.rpc, raft.replication.appendEntries.rpc.<id>: The time until the follower with this node
     ID responds to an append.
-  raft.replication.appendEntries.logs, raft.replication.appendEntries.logs.<id>: Entries that were sent to the follower with this node ID.
-  raft.replication.heartbeat, raft.replication.heartbeat.<id>: The time until the follower with this node ID responds to a heartbeat.
+  raft.replication.appendEntries.logs, raft.replication.appendEntries.logs.<id>: Entries that were
+    sent to the follower with this node ID.
+  raft.replication.heartbeat, raft.replication.heartbeat.<id>: The time until the follower with this
+    node ID responds to a heartbeat.
   raft.rpc.appendEntries: The time that a follower takes to handle an append, without the disk.
   raft.rpc.appendEntries.storeLogs: The time that a follower takes to write a batch of entries to its disk.
   raft.rpc.appendEntries.processLogs: The time that a follower takes to apply a batch of entries.
@@ -248,8 +261,9 @@ Gossip:
   memberlist.node.instances: The members in each `node_state`, which is `alive`, `suspect`, `dead` or `left`.
   memberlist.queue.broadcasts: The number of messages about members that wait to be gossiped.
   memberlist.size.local: The size of the last list of members that this agent sent, in bytes on the wire.
-  memberlist.health.score: This agent's estimate of how slowly it is processing gossip (the Lifeguard health score). 0 is healthy, and each point
-    lengthens the timeouts of its probes. It is not reported while it stays at 0.
+  memberlist.health.score: This agent's estimate of how slowly it is processing gossip (the
+    Lifeguard health score). 0 is healthy, and each point lengthens the timeouts of its probes. It
+    is not reported while it stays at 0.
   memberlist.degraded.probe: Probes that got more time because of `memberlist.health.score`.
   memberlist.degraded.timeout: Members that were declared failed with fewer confirmations than expected.
   memberlist.probeNode: The time that a probe of a member takes.
