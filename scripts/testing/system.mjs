@@ -11,7 +11,7 @@ export async function runtimeVersions() {
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
 export async function installSystemPrograms(tier) {
   for (const name of runtimeNames) await runtimePath(name);
-  const ofTier = tier === "long" ? ["nomad-and-vault", "kubernetes", "wine"] : ["kubernetes --helm"];
+  const ofTier = tier === "long" ? ["nomad-and-vault", "integrations", "kubernetes", "wine"] : ["kubernetes --helm"];
   const programs = tier === "long" ? "programs --long" : "programs";
   for (const script of [programs, "consul", "go-client", "promtool", "minio", ...ofTier])
     if (spawnSync(`scripts/peers/${script}`, { shell: true, stdio: ["ignore", "ignore", "inherit"] }).status !== 0)

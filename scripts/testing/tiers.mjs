@@ -54,6 +54,8 @@ const rows = [
 
   { files: /^docs\/translations$/, once: "default" },
   { files: /^docs\/(?:guides|frameworks)$/, once: "long" },
+  // Only this tier installs the programs of its examples.
+  { files: /^docs\/integrations$/, once: "long" },
   { files: /^docs\/tutorial$/, once: "all", everywhere: "long" },
   { files: /^docs\//, once: "all" },
 

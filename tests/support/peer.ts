@@ -46,6 +46,12 @@ export function findNomadOrVault(name: "nomad" | "vault"): Found {
   return findAmongPeers([`nomad-and-vault/bin/${name}`], `${name} is not there (scripts/peers/nomad-and-vault brings it)`);
 }
 
+/** Like {@link findPeer}, for the file that marks a complete installation of other tools. */
+export function findIntegrations(): Found {
+  const missing = "the tools of the integrations guide are not there (scripts/peers/integrations brings them)";
+  return findAmongPeers(["integrations/installed"], missing);
+}
+
 /** Like {@link findPeer}, for a server with the API of S3. */
 export function findMinio(): Found {
   return findAmongPeers(["minio/bin/minio"], "MinIO is not there (scripts/peers/minio brings it)");
