@@ -56,7 +56,7 @@ const defaultResponseBytes = 1024;
  * The maximum wait of a query whose index is from a lost cluster. It is not 0, because a caller
  * that keeps its higher index would then poll in a busy loop.
  */
-const lostIndexWaitMax: Millis = 1000;
+const futureIndexWaitMax: Millis = 1000;
 
 export interface QueryCacheOptions {
   readonly cacheBudget?: CacheBudget | undefined;
@@ -105,7 +105,7 @@ export class QueryCache {
   readonly #waiters: Waiters<Entry, WaitOptions, CachedResult<object>>;
   readonly #long: LargeReadQueue;
   readonly #streams: ResultStreams;
-  #lostIndexesDeadline: Millis = Number.NEGATIVE_INFINITY;
+  #futureIndexLimitUntil: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(options: QueryCacheOptions) {
     this.#options = options;
@@ -422,14 +422,14 @@ export class QueryCache {
    * monotonic time `deadline`, a query whose index is above that of its result returns early, with
    * the lower index.
    */
-  expectLostIndexes(deadline: Millis): void {
-    this.#lostIndexesDeadline = deadline;
+  limitFutureIndexWaits(deadline: Millis): void {
+    this.#futureIndexLimitUntil = deadline;
   }
 
   #shortenedIfAhead(entry: Entry, wait: WaitOptions): WaitOptions {
     if (wait.minIndex <= entry.index) return wait;
     const now = this.#options.clock.monotonic();
-    return now < this.#lostIndexesDeadline ? { ...wait, deadline: Math.min(wait.deadline, now + lostIndexWaitMax) } : wait;
+    return now < this.#futureIndexLimitUntil ? { ...wait, deadline: Math.min(wait.deadline, now + futureIndexWaitMax) } : wait;
   }
 
   #onDue(entry: Entry, now: Millis): void {
