@@ -83,9 +83,10 @@ interface EncodedResponse {
 }
 
 interface TokenState {
-  /** Undefined until a server has confirmed the token. */
+  /** The result of the last successful lookup, with which the next one is compared. */
   grants: TokenWithRolesAndPolicies | "acls-disabled" | undefined;
-  confirmedAt: Millis;
+  /** Undefined until a server has confirmed the token, and after one has refused to. */
+  confirmedAt: Millis | undefined;
   isFetching: boolean;
 }
 
@@ -283,9 +284,10 @@ export class StaleViews {
     const { clock, config } = this.#options;
     const { acl, dns } = config();
     const now = clock.monotonic();
-    const { grants, confirmedAt = 0 } = this.#tokens.get(token) ?? {};
+    const { grants, confirmedAt } = this.#tokens.get(token) ?? {};
     const age = now - contactAt;
-    if (grants === undefined || age >= this.#ageMax || age + lastContact > dns.maxStale) return undefined;
+    if (grants === undefined || confirmedAt === undefined) return undefined;
+    if (age >= this.#ageMax || age + lastContact > dns.maxStale) return undefined;
     const isDown = acl.downPolicy === "deny" && now - Math.max(contactAt, confirmedAt) >= acl.tokenTtl;
     if (grants !== "acls-disabled" && (isDown || hasExpired(grants.token, clock))) return undefined;
     return { index: view.index, knownLeader: false, lastContact: age + lastContact, isStale: true };
@@ -368,9 +370,9 @@ export class StaleViews {
   }
 
   #track(token: string): void {
-    const state = this.#tokens.get(token) ?? { grants: undefined, confirmedAt: 0, isFetching: false };
+    const state = this.#tokens.get(token) ?? { grants: undefined, confirmedAt: undefined, isFetching: false };
     this.#tokens.set(token, state);
-    if (state.grants === undefined) void this.#confirm(token, state);
+    if (state.grants === undefined || state.confirmedAt === undefined) void this.#confirm(token, state);
     this.#sweepLater();
   }
 
@@ -384,7 +386,7 @@ export class StaleViews {
       state.grants = grants;
       state.confirmedAt = clock.monotonic();
     } catch (error) {
-      if (!isServerOutageError(error)) state.grants = undefined;
+      if (!isServerOutageError(error)) state.confirmedAt = undefined;
     } finally {
       state.isFetching = false;
     }
