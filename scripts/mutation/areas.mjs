@@ -51,6 +51,21 @@ export const areas = {
       ...["acl/advice", "http/acl-attacks", "http/acl-permissions"].map((name) => `plugins/${name}`),
     ],
   },
+  "acl-resolution": {
+    sources: [
+      ...["acl", "caller-watches", "callers", "measured-resolver", "remote-resolver", "resolver", "secret-map"].map(
+        (name) => `core/agent/acl/${name}.ts`,
+      ),
+      ...["availability", "view-policy"].map((name) => `core/agent/client/${name}.ts`),
+      "core/endpoints/acl-resolve.ts",
+    ],
+    tests: [
+      "core/acl/remote-resolver",
+      ...["caches", "caller", "measured-resolver", "resolvers", "secret-map"].map((name) => `core/agent/acl/${name}`),
+      ...["availability", "view-policy"].map((name) => `core/agent/client/${name}`),
+      "core/endpoints/acl-resolve",
+    ],
+  },
   client: {
     sources: ["adapters/client"],
     tests: [

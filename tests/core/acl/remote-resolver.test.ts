@@ -3,6 +3,7 @@ import { RemoteResolver, type ServerAvailability } from "../../../core/agent/acl
 import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-records.ts";
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { CacheBudget } from "../../../core/limits/cache-budget.ts";
+import { retryElsewhereMessage } from "../../../core/limits/request-limit-errors.ts";
 import { singleTurnAclRulesLengthMax, tokenRulesCharactersMax } from "../../../core/limits/work-limits.ts";
 import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
@@ -17,7 +18,10 @@ function resolving(more: Partial<AclConfig> = {}) {
   const clock = new VirtualClock();
   const servers = {
     grants: grantsWith(['operator = "read"']) as TokenWithRolesAndPolicies | undefined,
-    failure: undefined as ErrorCode | "silence" | undefined,
+    failure: undefined as ErrorCode | Error | "silence" | undefined,
+    /** The time that a reply takes. */
+    delay: 0,
+    outageCause: undefined as AgentError | undefined,
     callCount: 0,
     availability: "down" as ServerAvailability | "silence",
     checkCount: 0,
@@ -33,6 +37,8 @@ function resolving(more: Partial<AclConfig> = {}) {
   const fetch = async (given: string) => {
     servers.callCount++;
     if (servers.failure === "silence") return new Promise<never>(() => {});
+    if (servers.delay > 0) await new Promise<void>((resolve) => clock.after(servers.delay, resolve));
+    if (servers.failure instanceof Error) throw servers.failure;
     if (servers.failure !== undefined) throw new AgentError(servers.failure, { message: "down" });
     if (given.startsWith("app-") && servers.grants)
       return { ...servers.grants, token: { ...servers.grants.token, secret: given } };
@@ -47,7 +53,17 @@ function resolving(more: Partial<AclConfig> = {}) {
   const cacheBudget = new CacheBudget({ clock });
   cacheBudget.start();
   const metrics = new CountedMetrics();
-  const resolver = new RemoteResolver({ clock, metrics, crypto: webCrypto, config, fetch, checkAvailability, cacheBudget });
+  const outageCause = () => servers.outageCause;
+  const resolver = new RemoteResolver({
+    outageCause,
+    clock,
+    metrics,
+    crypto: webCrypto,
+    config,
+    fetch,
+    checkAvailability,
+    cacheBudget,
+  });
   /** The caller's level for "operator", or the code of the error. */
   const level = (given = secret) =>
     resolver.resolve(given).then(
@@ -338,5 +354,126 @@ describe("RemoteResolver", () => {
     await resolver.resolve(secret);
     await clock.advance(1);
     assert.equal(resolver.resolveNow(secret), undefined);
+  });
+
+  for (const downPolicy of ["extend-cache", "allow"] as const)
+    for (const [what, failure] of [
+      ["a denial", "permission-denied"],
+      ["a malformed reply", new TypeError("malformed")],
+    ] as const)
+      it(`RemoteResolver with ${downPolicy} drops a cached token after ${what}`, async () => {
+        const { clock, servers, resolver, level } = resolving({ downPolicy });
+        await level();
+        await clock.advance(ttl);
+        servers.failure = failure;
+        assert.equal(await level(), "permission-denied");
+        servers.failure = "connection-refused";
+        assert.notEqual(await level(), "read");
+        assert.equal(resolver.resolveNow(secret), undefined);
+      });
+
+  it("RemoteResolver passes on a server's request limit, so that the caller tries again", async () => {
+    const { servers, level } = resolving({ downPolicy: "allow" });
+    servers.failure = new AgentError("rate-limited", { message: retryElsewhereMessage });
+    assert.equal(await level(), "rate-limited");
+  });
+
+  it("RemoteResolver explains a timeout, and no other failure, with the known cause of an outage", async () => {
+    const { clock, servers, resolver } = resolving();
+    servers.outageCause = new AgentError("connection-closed", { message: "bad certificate" });
+    servers.failure = new AgentError("no-leader", { message: "No cluster leader" });
+    await assert.rejects(resolver.resolve(secret), { message: /No cluster leader/, cause: servers.failure });
+    servers.failure = "silence";
+    await Promise.all([assert.rejects(resolver.resolve(secret), /bad certificate/), clock.advance(10_000)]);
+  });
+
+  it("RemoteResolver's down_policy allow ends as soon as the servers are up again", async () => {
+    const { servers, level } = resolving({ downPolicy: "allow" });
+    servers.failure = "connection-closed";
+    assert.equal(await level("guess"), "write");
+    servers.availability = "up";
+    assert.equal(await level("guess"), "permission-denied");
+  });
+
+  it("RemoteResolver's down_policy allow does not apply to a secret that was just found unknown", async () => {
+    const { servers, level } = resolving({ downPolicy: "allow" });
+    await level("guess");
+    servers.failure = "connection-refused";
+    assert.equal(await level("guess"), "permission-denied");
+  });
+
+  it("RemoteResolver counts a token's TTL from the request, however late the reply comes", async () => {
+    const { clock, servers, resolver, level } = resolving();
+    servers.delay = 9000;
+    await Promise.all([level(), clock.advance(ttl - 1)]);
+    assert.equal(resolver.resolveNow(secret)?.accessor, "t");
+    await clock.advance(1);
+    assert.equal(resolver.resolveNow(secret), undefined);
+  });
+
+  it("RemoteResolver denies a token that a server returns after its expiry", async () => {
+    const { clock, servers, level } = resolving();
+    servers.grants = grantsWith(['operator = "read"'], { expires: clock.wall() });
+    assert.equal(await level(), "permission-denied");
+  });
+
+  it("RemoteResolver with extend-cache does not count overload from before a successful lookup", async () => {
+    const { clock, servers, level } = resolving();
+    for (const failure of [undefined, "rate-limited", undefined, "rate-limited"] as const) {
+      servers.failure = failure;
+      assert.equal(await level(), "read");
+      await clock.advance(ttl);
+    }
+  });
+
+  it("RemoteResolver with extend-cache keeps a token if an outage follows overload", async () => {
+    const { clock, servers, level } = resolving();
+    for (const failure of [undefined, "rate-limited", "connection-refused", "connection-refused"] as const) {
+      servers.failure = failure;
+      assert.equal(await level(), "read");
+      await clock.advance(ttl);
+    }
+  });
+
+  it("RemoteResolver shares the compiled rules of tokens with the same policies", async () => {
+    const { servers, resolver } = resolving();
+    const first = await resolver.resolve("app-1");
+    servers.grants = structuredClone(servers.grants);
+    assert.equal((await resolver.resolve("app-2")).authorizer, first.authorizer);
+  });
+
+  it("RemoteResolver's tokens and policies count towards the cache budget, and guessed secrets do not", async () => {
+    const { cacheBudget, servers, level } = resolving();
+    await level("guess");
+    assert.equal(cacheBudget.bytes, 0);
+    servers.grants = grantsWith([" ".repeat(1000)]);
+    await level("app-1");
+    const [token, policy, compiled] = [4096, 1024 + 1000, 4096 + 8000];
+    assert.ok(cacheBudget.bytes >= token + policy + compiled);
+  });
+
+  for (const [change, grants] of [
+    ["is revoked", undefined],
+    ["loses a permission", grantsWith([])],
+  ] as const)
+    it(`RemoteResolver.watch tells a late watch at once that its token ${change}`, async () => {
+      const { clock, servers, resolver, level } = resolving({ tokenTtl: 1 });
+      const caller = await resolver.resolve(secret);
+      servers.grants = grants;
+      await clock.advance(1);
+      await level();
+      let changes = 0;
+      resolver.watch(caller, () => changes++);
+      await clock.advance(0);
+      assert.equal(changes, 1);
+    });
+
+  it("RemoteResolver.watch ends fallback permissions after a second if token_ttl is shorter", async () => {
+    const { clock, servers, resolver } = resolving({ downPolicy: "allow", tokenTtl: 0 });
+    servers.failure = "connection-refused";
+    const toldAt: number[] = [];
+    resolver.watch(await resolver.resolve("guess"), () => toldAt.push(clock.monotonic()));
+    await clock.advance(2000);
+    assert.deepEqual(toldAt, [1000]);
   });
 });

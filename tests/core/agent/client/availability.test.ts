@@ -3,7 +3,7 @@ import { retryElsewhereMessage } from "../../../../core/limits/request-limit-err
 import type { Address } from "../../../../core/ports/net.ts";
 import { errorFromText } from "../../../../core/rpc/client.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError, type ErrorCode } from "../../../../core/types/errors.ts";
+import { AgentError, dialPrefix, type ErrorCode } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -55,6 +55,9 @@ describe("probeAvailability", () => {
     ["has found no leader", answers("No cluster leader"), "down"],
     ["knows no primary datacenter", answers("No path to datacenter"), "down"],
     ["cannot reach the primary datacenter", answers("Remote DC has no server currently reachable"), "down"],
+    ["cannot dial the primary datacenter", fails("rejected", `${dialPrefix}refused`), "down"],
+    ["this agent has no descriptor to dial", fails("exhausted", `${dialPrefix}EMFILE`), "unknown"],
+    ["forwards that the primary has no ACLs", answers("rpc error making call: ACL support disabled"), "down"],
     ["has no ACLs", answers("ACL support disabled"), "down"],
   ] as const)
     it(`probeAvailability reports "${expected}" for a server that ${what}`, async () => {
@@ -69,5 +72,36 @@ describe("probeAvailability", () => {
       [await probe(), await probe(down, down), await probe(down, unknown), await probe(down, unknown, up)],
       ["down", "down", "unknown", "up"],
     );
+  });
+
+  for (const [first, second, expected] of [
+    ["connection-closed", "connection-refused", "down"],
+    ["connection-refused", "connection-closed", "down"],
+    ["rate-limited", "connection-refused", "up"],
+  ] as const)
+    it(`probeAvailability reports "${expected}" after ${first} if a second probe would get ${second}`, async () => {
+      const codes: ErrorCode[] = [first, second];
+      const call = async (_: Address, method: string) => {
+        if (method === "Status.Leader") return utf8("");
+        throw new AgentError(codes.shift() ?? assert.fail("a third probe"), { message: "failed" });
+      };
+      const options = { client: { call, bytesReceivedFrom: () => 0 }, clock: new VirtualClock(), datacenter: "dc1" };
+      assert.equal(await probeAvailability(options, [{ host: "server", port: 1 }]), expected);
+    });
+
+  it("probeAvailability makes a stale lookup of an unused secret in its datacenter, and limits each call", async () => {
+    const calls: unknown[] = [];
+    const call = async (_: Address, method: string, args: unknown, options: unknown) => {
+      const { Datacenter, AllowStale, Token, TokenID } = args as Record<string, unknown>;
+      calls.push([method, Datacenter, AllowStale, Token, TokenID, options]);
+      return utf8("");
+    };
+    const options = { client: { call, bytesReceivedFrom: () => 0 }, clock: new VirtualClock(), datacenter: "dc2" };
+    await probeAvailability(options, [{ host: "server", port: 1 }]);
+    const unused = "00000000-0000-0000-0000-000000000000";
+    assert.deepEqual(calls, [
+      ["Status.Leader", undefined, undefined, undefined, undefined, { timeout: 5000 }],
+      ["ACL.TokenRead", "dc2", true, unused, unused, { timeout: 5000 }],
+    ]);
   });
 });
