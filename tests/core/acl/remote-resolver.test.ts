@@ -142,24 +142,6 @@ describe("RemoteResolver", () => {
     }
   }
 
-  for (const [count, uses] of [
-    [4000, 1],
-    [6000, 3],
-  ] as const) {
-    it(`RemoteResolver with extend-cache keeps ${count} tokens with ${uses} use(s) each through an outage`, async () => {
-      const { clock, servers, level } = resolving();
-      const useAll = async () => {
-        const levels = new Set<unknown>();
-        for (let at = 0; at < count; at++) levels.add(await level(`app-${at}`));
-        return [...levels];
-      };
-      for (let use = 0; use < uses; use++) await useAll();
-      await clock.advance(3_600_000);
-      servers.failure = "connection-refused";
-      assert.deepEqual(await useAll(), ["read"]);
-    });
-  }
-
   it("RemoteResolver with extend-cache denies an expired or revoked token during an outage", async () => {
     for (const end of ["expired", "revoked"]) {
       const { clock, servers, level } = resolving();
@@ -476,4 +458,22 @@ describe("RemoteResolver", () => {
     await clock.advance(2000);
     assert.deepEqual(toldAt, [1000]);
   });
+
+  for (const [count, uses] of [
+    [4000, 1],
+    [6000, 3],
+  ] as const) {
+    it(`RemoteResolver with extend-cache keeps ${count} tokens with ${uses} use(s) each through an outage`, async () => {
+      const { clock, servers, level } = resolving();
+      const useAll = async () => {
+        const levels = new Set<unknown>();
+        for (let at = 0; at < count; at++) levels.add(await level(`app-${at}`));
+        return [...levels];
+      };
+      for (let use = 0; use < uses; use++) await useAll();
+      await clock.advance(3_600_000);
+      servers.failure = "connection-refused";
+      assert.deepEqual(await useAll(), ["read"]);
+    });
+  }
 });
