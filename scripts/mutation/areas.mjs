@@ -66,6 +66,10 @@ export const areas = {
       "core/endpoints/acl-resolve",
     ],
   },
+  edge: {
+    sources: ["adapters/edge"],
+    tests: ["adapters/edge/"],
+  },
   client: {
     sources: ["adapters/client"],
     tests: [
