@@ -14,14 +14,13 @@ import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 const secret = "secret-t";
 const ttl = 30_000;
 
-function resolving(more: Partial<AclConfig> = {}) {
+function resolving(more: Partial<AclConfig> = {}, outageCause?: AgentError) {
   const clock = new VirtualClock();
   const servers = {
     grants: grantsWith(['operator = "read"']) as TokenWithRolesAndPolicies | undefined,
     failure: undefined as ErrorCode | Error | "silence" | undefined,
     /** The time that a reply takes. */
     delay: 0,
-    outageCause: undefined as AgentError | undefined,
     callCount: 0,
     availability: "down" as ServerAvailability | "silence",
     checkCount: 0,
@@ -53,9 +52,8 @@ function resolving(more: Partial<AclConfig> = {}) {
   const cacheBudget = new CacheBudget({ clock });
   cacheBudget.start();
   const metrics = new CountedMetrics();
-  const outageCause = () => servers.outageCause;
   const resolver = new RemoteResolver({
-    outageCause,
+    ...(outageCause && { outageCause: () => outageCause }),
     clock,
     metrics,
     crypto: webCrypto,
@@ -361,8 +359,7 @@ describe("RemoteResolver", () => {
   });
 
   it("RemoteResolver explains a timeout, and no other failure, with the known cause of an outage", async () => {
-    const { clock, servers, resolver } = resolving();
-    servers.outageCause = new AgentError("connection-closed", { message: "bad certificate" });
+    const { clock, servers, resolver } = resolving({}, new AgentError("connection-closed", { message: "bad certificate" }));
     servers.failure = new AgentError("no-leader", { message: "No cluster leader" });
     await assert.rejects(resolver.resolve(secret), { message: /No cluster leader/, cause: servers.failure });
     servers.failure = "silence";
@@ -464,13 +461,15 @@ describe("RemoteResolver", () => {
     [6000, 3],
   ] as const) {
     it(`RemoteResolver with extend-cache keeps ${count} tokens with ${uses} use(s) each through an outage`, async () => {
-      const { clock, servers, level } = resolving();
+      const { cacheBudget, clock, servers, level } = resolving();
       const useAll = async () => {
         const levels = new Set<unknown>();
         for (let at = 0; at < count; at++) levels.add(await level(`app-${at}`));
         return [...levels];
       };
-      for (let use = 0; use < uses; use++) await useAll();
+      await useAll();
+      assert.ok(cacheBudget.bytes < 17 * 2 ** 20, "tokens with a single use take at most half of the cache");
+      for (let use = 1; use < uses; use++) await useAll();
       await clock.advance(3_600_000);
       servers.failure = "connection-refused";
       assert.deepEqual(await useAll(), ["read"]);

@@ -4,7 +4,7 @@ import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { assert, it } from "../../../support/harness.ts";
 
 it("acl.ResolveToken times known and rejected tokens, but no synchronous lookup without a result", async () => {
-  const times: number[] = [];
+  const times: [string, number][] = [];
   let now = 0;
   const inner = {
     resolveNow(secret: string) {
@@ -16,11 +16,14 @@ it("acl.ResolveToken times known and rejected tokens, but no synchronous lookup 
       throw new Error("ACL not found");
     },
   } as unknown as Resolver;
-  const metrics = { ...noMetrics, sample: () => ({ observe: (time: number) => void times.push(time) }) };
+  const metrics = { ...noMetrics, sample: (name: string) => ({ observe: (time: number) => void times.push([name, time]) }) };
   const resolver = new MeasuredResolver(inner, { clock: { monotonic: () => now }, metrics });
 
   resolver.resolveNow("known");
   resolver.resolveNow("other");
   await assert.rejects(resolver.resolve("other"), /ACL not found/);
-  assert.deepEqual(times, [1, 5]);
+  assert.deepEqual(times, [
+    ["acl.ResolveToken", 1],
+    ["acl.ResolveToken", 5],
+  ]);
 });
