@@ -114,4 +114,24 @@ describe("the Durable Object", () => {
       message: /Consul.*idleTime|idleTime.*Consul/,
     });
   });
+
+  it("the Durable Object leaves an unexpected error to the platform, and shows it to no client", async () => {
+    const { storage, send } = objectWith();
+    storage.list = () => Promise.reject(new Error("internal detail"));
+    await assert.rejects(send("/rendezvous/v1/health", anonymous), /internal detail/);
+  });
+
+  it("the Durable Object writes the agent's log to the console, by default only its errors", async () => {
+    const { log } = console;
+    const lines: string[] = [];
+    console.log = (line) => void lines.push(line);
+    try {
+      await objectWith().send("/v1/kv/a");
+      assert.deepEqual(lines, []);
+      await objectWith({ CONSUL_LOCAL_CONFIG: { log_level: "info" } }).send("/v1/kv/a");
+      assert.match(lines.join(), /INFO/);
+    } finally {
+      console.log = log;
+    }
+  });
 });

@@ -28,10 +28,15 @@ export class FakeStorage implements Storage {
   #deadlines = new Map<string, string>();
   #checkpoint: string | undefined;
   #cells: Cell[] = [];
+  readonly #tables = new Set<string>();
   readonly #values = new Map<string, unknown>();
 
   readonly sql = {
     exec: <Row>(query: string, ...values: unknown[]) => {
+      const [, created] = /^CREATE TABLE IF NOT EXISTS (\w+)/.exec(query) ?? [];
+      if (created !== undefined) this.#tables.add(created);
+      const [table] = /\b(?:deadlines|checkpoint|cells)\b/.exec(query) ?? [];
+      assert.ok(table === undefined || this.#tables.has(table), `no such table: ${table}`);
       const [, run] = Object.entries(this.#statements).find(([start]) => query.startsWith(start)) ?? assert.fail(query);
       const rows = run(...(values as never[])) as Row[];
       return { toArray: () => rows };
