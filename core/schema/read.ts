@@ -6,7 +6,7 @@ import type { RecordShape } from "./table.ts";
 /** V8 turns an object into a hash table if it gets more properties than this one by one. */
 const addedPropertiesMax = 19;
 
-/** Serves JSON and msgpack. `fieldReader` returns the function that reads one field of a source. */
+/** Used for both JSON and msgpack. `fieldReader` returns a function that reads one source field. */
 export function recordReader<Row, Source>(
   struct: RecordShape<Row>,
   fieldReader: (shape: Shape, name: string) => (source: Source) => unknown,
@@ -32,8 +32,9 @@ export function recordReader<Row, Source>(
 }
 
 /**
- * Reads parsed JSON. A missing field is zero. A field may also be in snake_case, which counts if
- * the other spelling is zero. A value of a wrong type is kept: check the input or the result.
+ * Reads parsed JSON. A missing field gets its zero value. A field may also be spelled in
+ * snake_case, which is used if the other spelling has the zero value. A value of the wrong type is
+ * kept, so validate the input or the result.
  */
 export function jsonReader<Row>(struct: RecordShape<Row>): (json: object) => Row {
   return recordReader(struct, (shape, name) => {

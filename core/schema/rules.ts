@@ -10,7 +10,7 @@ import type { Shape } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 import { isRecord, isValid } from "./validate.ts";
 
-/** A broken rule and its place. It never contains the value, which may be a secret. */
+/** A broken rule and its location. It never contains the value, which may be a secret. */
 export interface Violation {
   readonly path: readonly (string | number)[];
   /** Completes a sentence whose subject is the field, such as "must be a string". */
@@ -30,7 +30,7 @@ type VariantRules<Union extends Record<Tag, string>, Tag extends string> = {
 /** Go's largest int64 rounds to this number. */
 const int64Max = 2 ** 63;
 const nanosecondsPerMilli = 1e6;
-/** Also ends the walk through a value that contains itself. */
+/** This limit also stops the traversal of a cyclic value. */
 const jsonDepthMax = 64;
 /** UTF-8 cannot represent half of a surrogate pair, so such a string would change in the log. */
 const loneSurrogate = /\p{Surrogate}/u;
@@ -157,7 +157,7 @@ function validatorOf(rule: Rule): Validator {
   return rule.isOptional || rule.isSparse ? orUndefined(validate) : validate;
 }
 
-/** The test of a shape expects decoded data, so an object must first prove to be that. */
+/** A shape's `test` expects decoded data, so an object is first checked to be plain data. */
 function validatorOfTest(test: (value: unknown) => boolean, expected = "valid"): Validator {
   const validate = satisfying(expected, test);
   return (value) => (typeof value === "object" ? (json(value) ?? validate(value)) : validate(value));

@@ -12,7 +12,7 @@ export type Shape = (
   | { readonly kind: "duration" | "millis" }
   /** A percentage with two decimals. */
   | { readonly kind: "float32" }
-  /** Stored as milliseconds since 1970. Only agents can state one. */
+  /** Stored as milliseconds since 1970. Only agents can supply such a value. */
   | { readonly kind: "time" }
   | { readonly kind: "list" | "map"; readonly of: Shape }
   | StructShape
@@ -24,9 +24,9 @@ export interface FieldOptions {
   readonly isAlwaysShown?: boolean;
   /** A pointer in Go: the value may be absent, which differs from being empty. */
   readonly isOptional?: boolean;
-  /** A record has undefined instead of an empty value. */
+  /** A record stores undefined instead of an empty value. */
   readonly isSparse?: true;
-  /** The wire leaves out the field if it is empty. */
+  /** The wire format omits the field if it is empty. */
   readonly isSentOnlyIfSet?: true;
   /** A record lacks the property unless it is set, which saves memory. */
   readonly isRare?: boolean;
@@ -46,11 +46,11 @@ export interface FieldOptions {
   readonly expected?: string;
   /** JSON shows a duration as a number, or a string in Base64. */
   readonly shownAs?: "nanoseconds" | "base64";
-  /** The only strings that a write may have. */
+  /** The only strings that are valid in a write. */
   readonly choices?: readonly string[];
-  /** A write may have a number from 0 to this. A duration must not be negative. */
+  /** The highest number that is valid in a write. The lowest is 0, also for a duration. */
   readonly max?: number;
-  /** A write must not leave the field empty, or must leave it empty. */
+  /** Whether a write must set the field ("required") or must leave it empty ("enterprise"). */
   readonly demand?: "required" | "enterprise";
 }
 

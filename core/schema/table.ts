@@ -18,7 +18,7 @@ export type Shapes<Row> = { readonly [Key in keyof Row]-?: Shape };
 
 /** A property that Consul calls `name`. */
 export const field = (name: string, shape: Shape): Column => [name, { ...shape, isAlwaysShown: true }];
-/** The same, but JSON leaves it out if it is empty. */
+/** Like `field`, but JSON omits the property if it is empty. */
 export const omitEmpty = (name: string, shape: Shape): Column => [name, shape];
 /** A property that Consul's struct does not have. Readers do not set it. */
 export const internalColumn = (shape: Shape): Column => [undefined, shape];
@@ -35,7 +35,8 @@ export function table<Row>(goName: string, columns: Columns<Row>): RecordShape<R
 }
 
 /**
- * Another struct for the same record. It names only what differs, so it gets each new field.
+ * Derives another struct for the same record. Only the differences are listed, so the variant
+ * inherits each new field.
  *
  * In `changes`, options alter a field, a shape can also add one, and null removes one. `order` has
  * names separated by spaces, and "..." stands for all others.

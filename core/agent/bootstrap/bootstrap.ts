@@ -74,27 +74,30 @@ import { type BootstrapDecision, decideBootstrap } from "./set.ts";
 
 const lookInterval: Millis = 1000;
 const againAfter: Millis = 100;
-/** The first request precedes the connections, so its retry delay begins short, and doubles. */
+/**
+ * The first request is sent before connections exist, so the retry delay starts short and doubles.
+ */
 const againAfterMin: Millis = 5;
-/** How long an answer counts. Meanwhile the request is repeated (proposal.ts). */
+/** How long a response is accepted. Meanwhile the request is repeated (proposal.ts). */
 const responseTimeout: Millis = 30_000;
 /**
- * If a bootstrap attempt is silent for this long, up to twice as long, another server of its set
- * settles it. With a slow disk it is this many writes, because the others may be writing.
+ * If a bootstrap attempt makes no progress for one to two times this long, another server of its
+ * set settles it. With a slow disk, the timeout is the time of the number of writes below, because
+ * the other servers may be writing.
  */
 const requestTimeout: Millis = 5000;
 const timeoutWrites = 4;
-/** A proposer that has not come to an end after this time is not waited for any longer. */
+/** The longest time to wait for another proposer to finish. */
 const proposerTimeMax: Millis = 120_000;
 /**
- * The shortest and longest delay after another proposer was ahead, or a server refused. It is
- * random, so that two proposers do not meet again and again. A proposal takes three writes, one
- * after the other, so with a slow disk the longest delay is this many writes more.
+ * The shortest and longest backoff after another proposer had a higher ballot, or a server refused.
+ * It is random, so that two proposers do not keep colliding. A proposal takes three sequential
+ * writes, so with a slow disk the longest backoff grows by the time of the number of writes below.
  */
 const giveWayMin: Millis = 200;
 const giveWayMax: Millis = 1500;
 const giveWayWrites = 8;
-/** The delay grows up to this while servers refuse, because each try costs every disk a write. */
+/** The longest backoff while servers keep refusing. Each attempt costs every server a write. */
 const refusedPauseMax: Millis = 15_000;
 /** How many changes of the record may wait for the disk. Further ones are refused. */
 const changesMax = 64;
@@ -127,29 +130,29 @@ export class Bootstrap {
   #state: "new" | "running" | "stopped" = "new";
   /** True while this server may bootstrap a cluster. */
   #mayBootstrap = false;
-  /** True while this server asks others. It runs one exchange at a time. */
+  /** True while this server sends requests to others. It runs one exchange at a time. */
   #isExchanging = false;
   #timer: Timer | undefined;
   /** The last change of the record. The next one waits for it. */
   #changes: Promise<unknown> = Promise.resolve();
   #changesWaiting = 0;
-  /** Our own request to the others. It stays until there is an answer. */
+  /** This server's own proposal. It is kept until it has a result. */
   #proposal: Proposal | undefined;
   /** When this server stops waiting for the initiator, and settles the bootstrap attempt itself. */
   #settleAt: Millis = 0;
   /** When this server last promised something new. */
   #promisedAt: Millis = 0;
-  /** How long the slowest of the last writes took. */
+  /** The duration of the slowest recent write. */
   #writeTime: Millis = 0;
   readonly #openBackoff = new Backoff({ min: againAfterMin, max: againAfter });
-  /** The highest round and number that others named. */
+  /** The highest round and attempt number that other servers have reported. */
   #roundHeard = 0;
   #numberHeard = 0;
   /** How many bootstrap attempts in a row were refused. */
   #rejections = 0;
-  /** The last one, and when its servers may be asked again. */
+  /** The servers of the last refused attempt, and when they may be asked again. */
   #refused: { readonly servers: readonly RaftServer[]; readonly until: Millis } = { servers: [], until: 0 };
-  /** The subject of the last message to the log, so that no message repeats itself. */
+  /** The subject of the last log message, so that the same message is not logged repeatedly. */
   #said = "";
 
   constructor(options: BootstrapOptions) {
@@ -157,7 +160,7 @@ export class Bootstrap {
     this.#records = createRecordStore(options.files);
   }
 
-  /** Reads what this server has promised. Comes before the first answer. */
+  /** Loads this server's persisted promises. Must be called before any request is handled. */
   async load(): Promise<void> {
     try {
       this.#record = await this.#records.load();
@@ -167,9 +170,10 @@ export class Bootstrap {
   }
 
   /**
-   * Comes after the Raft node has read its log. `onEnrolled` is called whenever this server enrolls
-   * in another bootstrap attempt, and when it leaves one. Throws `storage-failed` if the record of
-   * promises is corrupt and there is no log. With a log, the promises no longer matter.
+   * Must be called after the Raft node has read its log. `onEnrolled` is called whenever this
+   * server enrolls in another bootstrap attempt, and when it leaves one. Throws `storage-failed` if
+   * the record of promises is corrupt and there is no log. With a log, the promises no longer
+   * matter.
    */
   start(onEnrolled: () => void): void {
     const { config, raft, logger } = this.#options;
@@ -231,8 +235,8 @@ export class Bootstrap {
   }
 
   /**
-   * Answers a message of another server of a set. Rejects with `bad-request` if that server may not
-   * send it, and with the disk's error if the answer could not be stored.
+   * Handles a message from another server of a set. Rejects with `bad-request` if that server may
+   * not send it, and with the storage error if the response could not be persisted.
    */
   async handleRequest(from: NodeId, raw: unknown): Promise<BootstrapResponse> {
     const message = readBootstrapMessage(raw);
@@ -269,12 +273,14 @@ export class Bootstrap {
     return decision;
   }
 
-  /** True for our own bootstrap attempt if its set is still the servers that we see. */
+  /** True if this server leads the attempt, and its set still matches the servers that we see. */
   #leads(enrollment: AttemptEnrollment, decision: BootstrapDecision): boolean {
     return this.#isOurs(enrollment) && decision.kind === "propose" && sameServers(decision.servers, enrollment.attempt.servers);
   }
 
-  /** True for our own bootstrap attempt if we now see other servers than its set. */
+  /**
+   * True if this server leads the attempt, but its set differs from the servers that we now see.
+   */
   #isOutdated(enrollment: AttemptEnrollment, decision: BootstrapDecision): boolean {
     return this.#isOurs(enrollment) && (decision.kind === "propose" || decision.kind === "follow");
   }
@@ -308,7 +314,7 @@ export class Bootstrap {
 
   async #begin(servers: readonly RaftServer[]): Promise<Millis> {
     const number = Math.max(this.#record.highest, this.#numberHeard) + 1;
-    // This server enrolls first, durably. So no number is ever used for two sets.
+    // This server enrolls durably first, so that no number is ever used for two sets.
     const { kind } = await this.#handleMessage({ kind: "enroll", attempt: { number, by: this.#options.nodeId, servers } });
     return kind === "enrolled" ? 0 : againAfter;
   }
@@ -322,7 +328,7 @@ export class Bootstrap {
     const { attempt, promised } = enrollment;
     if (!this.#isSettling(enrollment)) {
       const ballot: Ballot = { round: Math.max(promised.round, this.#roundHeard) + 1, by: this.#options.nodeId };
-      // This server promises first, durably. So no ballot is ever used twice.
+      // This server promises durably first, so that no ballot is ever used twice.
       await this.#handleMessage({ kind: "prepare", attempt, ballot });
       this.#propose(attempt, ballot);
     }
@@ -407,7 +413,7 @@ export class Bootstrap {
 
   #handleMessage(message: BootstrapMessage): Promise<BootstrapResponse> {
     const { raft, clock } = this.#options;
-    // Now, and not after the write that may be under way: the proposer lives.
+    // The message shows that the proposer is alive. Note that now, and not after a pending write.
     const isTimely = clock.monotonic() - this.#promisedAt < proposerTimeMax;
     if (isTimely && enrollmentInAttempt(this.#record, message.attempt) !== undefined) this.#extendTimeout();
     return this.#change((record) =>
@@ -425,7 +431,7 @@ export class Bootstrap {
     return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, otherServersPerResponseMax);
   }
 
-  /** Changes run one after the other. Each is durable before it is answered. */
+  /** Changes run sequentially. Each is durable before its response is sent. */
   #change<Reply>(
     decide: (record: BootstrapRecord) => { readonly record: BootstrapRecord; readonly response: Reply },
   ): Promise<Reply> {

@@ -30,15 +30,15 @@ export interface BootstrapHandlerContext {
   readonly othersThan: (attempt: Attempt) => readonly NodeId[];
 }
 
-/** If `record` is a new one, it must be durable before the answer is sent. */
+/** If `record` has changed, it must be durable before the response is sent. */
 export interface HandlerResult {
   readonly record: BootstrapRecord;
   readonly response: BootstrapResponse;
 }
 
 /**
- * A repeated request gets the same answer without another write. Otherwise a slow disk
- * would be late for each repetition.
+ * A repeated request gets the same response without another write. Otherwise a server with a slow
+ * disk would respond too late to every repetition.
  */
 export function handleBootstrapMessage(
   record: BootstrapRecord,
@@ -79,10 +79,10 @@ export function handleBootstrapMessage(
 }
 
 /**
- * Answers the leader of a cluster that is about to add this server. `servers` are that cluster's
- * members, and this server has no data. If it is already bound to a bootstrap attempt or to another
- * cluster, the answer is the servers of that one. Otherwise the answer is empty, and this server is
- * bound to the cluster that asks.
+ * Handles the claim of a leader that is about to add this server. `servers` are that cluster's
+ * members, and this server has no data. If this server is already bound to a bootstrap attempt or
+ * to another cluster, the response lists the servers of that attempt or cluster. Otherwise the
+ * response is empty, and this server becomes bound to the requesting cluster.
  */
 export function handleLeaderClaim(
   record: BootstrapRecord,

@@ -11,8 +11,8 @@ import type { RaftServer } from "../../raft/messages.ts";
 import { asNodeIdList, asNonNegativeInteger, isNodeId, type NodeId } from "../../types/ids.ts";
 
 /**
- * One attempt to bootstrap a cluster of exactly these servers. `number` and `by` together name it,
- * and never name another set.
+ * One attempt to bootstrap a cluster of exactly these servers. `number` and `by` together identify
+ * the attempt, and are never reused for another set.
  */
 export interface Attempt {
   /** Higher than every number that a server of the set has heard of before. */
@@ -50,7 +50,7 @@ export type BootstrapMessage =
   /** "This bootstrap attempt has failed." */
   | { readonly kind: "voided"; readonly attempt: Attempt };
 
-/** All of these are durable before they are sent. */
+/** The state behind each response is durable before the response is sent. */
 export type BootstrapResponse =
   /** `others` are live servers of its pool that are not in the set. */
   | { readonly kind: "enrolled"; readonly others: readonly NodeId[] }
@@ -61,13 +61,13 @@ export type BootstrapResponse =
   | { readonly kind: "behind"; readonly promised: Ballot }
   /** The server is not enrolled in this attempt and never will be. So the attempt has failed. */
   | { readonly kind: "refused"; readonly highest: number; readonly hasData: boolean }
-  /** Answers `voided`. */
+  /** The response to `voided`. */
   | { readonly kind: "noted" };
 
-/** The highest number and round. A higher one from a faulty server would leave none to try. */
+/** The limit for attempt numbers and rounds. Without it, a faulty server could use them all up. */
 const numberMax = 2 ** 40;
 const addressLengthMax = 256;
-/** How many others an answer names. A single one makes the initiator wait. */
+/** The most other servers that a response lists. One is enough to make the initiator wait. */
 export const otherServersPerResponseMax = 16;
 
 export function sameAttempt(left: Attempt, right: Attempt): boolean {
@@ -89,7 +89,7 @@ export function sameServers(left: readonly RaftServer[], right: readonly RaftSer
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Returns undefined if `value` is no message. */
+/** Returns undefined if `value` is not a valid message. */
 export function readBootstrapMessage(value: unknown): BootstrapMessage | undefined {
   const { kind, attempt: rawAttempt, ballot: rawBallot, outcome } = fieldsOf(value);
   const attempt = readAttempt(rawAttempt);
@@ -101,7 +101,7 @@ export function readBootstrapMessage(value: unknown): BootstrapMessage | undefin
   return kind === "accept" && isOutcome(outcome) ? { kind, attempt, ballot, outcome } : undefined;
 }
 
-/** Returns undefined if `value` is no answer. */
+/** Returns undefined if `value` is not a valid response. */
 export function readBootstrapResponse(value: unknown): BootstrapResponse | undefined {
   const { kind, others, accepted, promised, highest, hasData } = fieldsOf(value);
   switch (kind) {
@@ -130,8 +130,8 @@ export function readBootstrapResponse(value: unknown): BootstrapResponse | undef
 }
 
 /**
- * Returns undefined if `value` is no attempt. An attempt has at least one server, none twice, and
- * its servers are ordered by ID.
+ * Returns undefined if `value` is not a valid attempt. An attempt has at least one server, no
+ * duplicates, and its servers are ordered by ID.
  */
 export function readAttempt(value: unknown): Attempt | undefined {
   const { number: rawNumber, by, servers: rawServers } = fieldsOf(value);

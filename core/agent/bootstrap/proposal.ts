@@ -1,12 +1,12 @@
 /**
- * How a proposer asks the servers of a set, and what it concludes from their answers.
+ * Sends a proposer's requests to the servers of a set, and evaluates their responses.
  *
  * A single refusal makes the bootstrap attempt void. The server that refuses is not enrolled and
  * never will be, and a bootstrap attempt needs all servers of its set.
  *
- * A disk or a network may be slower than any timeout. So a proposal goes on where it was, with the
- * same request and the same ballot, and an answer counts whenever it comes. The repetitions tell
- * the others that the proposer lives.
+ * A disk or a network may be slower than any timeout. A proposal therefore resumes with the same
+ * request and the same ballot, and a response counts however late it arrives. The repeated requests
+ * show the other servers that the proposer is alive.
  */
 import type { Clock } from "../../ports/clock.ts";
 import { majority } from "../../raft/quorum.ts";
@@ -24,7 +24,7 @@ import {
 /** A request that is still pending after this time is repeated. */
 const roundTime: Millis = 2000;
 
-/** `to` may be this server itself. Resolves with undefined if there is no answer. Never rejects. */
+/** `to` may be this server. Resolves with undefined if there is no response. Never rejects. */
 export type SendBootstrapMessage = (to: NodeId, message: BootstrapMessage) => Promise<BootstrapResponse | undefined>;
 
 export interface ProposalOptions {
@@ -76,7 +76,10 @@ export class Proposal {
     );
   }
 
-  /** Asks until there is a conclusion, or for one round. After "open" it may be called again. */
+  /**
+   * Sends requests until there is a result, for at most one round. After the result "open", it may
+   * be called again.
+   */
   async advance(): Promise<ProposalResult> {
     const { attempt, ballot } = this.#options;
     if (this.#outcome === undefined) {
@@ -100,8 +103,8 @@ function enrolled(round: Round): Outcome | ProposalResult {
 }
 
 /**
- * In the place of a silent initiator, a server completes an outcome that may have been accepted. If
- * there is none, the bootstrap attempt becomes void.
+ * A server that takes over from an unresponsive initiator completes any outcome that may have been
+ * accepted. If there is none, the bootstrap attempt becomes void.
  */
 function promised(round: Round): Outcome | ProposalResult {
   const promises = round.responses.filter((response) => response?.kind === "promised");
@@ -134,7 +137,7 @@ const responseKinds = { enroll: "enrolled", prepare: "promised", accept: "accept
 class QuorumRequest {
   readonly #options: ProposalOptions;
   readonly #message: BootstrapMessage;
-  /** The last answer of each server. */
+  /** The last response of each server. */
   readonly #responses = new Map<NodeId, BootstrapResponse>();
   #onResponse: () => void = () => {};
 
@@ -143,7 +146,10 @@ class QuorumRequest {
     this.#message = message;
   }
 
-  /** Asks all servers, unless late answers suffice. Ends when they do, or none is pending. */
+  /**
+   * Sends the request to all servers, unless late responses already suffice. Resolves when the
+   * responses suffice, or no request is pending.
+   */
   round(): Promise<Round> {
     const { clock, send, attempt } = this.#options;
     return new Promise((resolve) => {
@@ -165,12 +171,12 @@ class QuorumRequest {
     });
   }
 
-  /** An answer of any other kind counts as silence. */
+  /** A response of any other kind is treated as no response. */
   #isExpected({ kind }: BootstrapResponse): boolean {
     return kind === responseKinds[this.#message.kind] || kind === "refused" || kind === "behind";
   }
 
-  /** True if further answers would change nothing. */
+  /** True if further responses cannot change the result. */
   #isDecided(): boolean {
     const { length } = this.#options.attempt.servers;
     // A server that has not heard of a bootstrap attempt yet must not hear first that it is void.
@@ -194,7 +200,8 @@ class QuorumRequest {
     for (const [at, response] of responses.entries()) {
       const by = servers[at]?.id ?? "";
       if (response?.kind === "refused") {
-        // A refusal because of data tells more than one because of another bootstrap attempt.
+        // A refusal because the server has data is more informative than one because of another
+        // bootstrap attempt.
         if (nack?.hasData !== true) nack = { by, highest: response.highest, hasData: response.hasData };
       } else if (response?.kind === "behind") {
         if (behind === undefined || compareBallots(response.promised, behind) > 0) behind = response.promised;

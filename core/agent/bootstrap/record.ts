@@ -44,7 +44,7 @@ export interface BootstrapRecord {
    * enrolls again.
    */
   readonly claimed: readonly NodeId[];
-  /** Stays when the cluster has been bootstrapped. */
+  /** Remains set after the cluster has been bootstrapped. */
   readonly enrollment: AttemptEnrollment | undefined;
 }
 
@@ -53,7 +53,7 @@ export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrollmen
 /** Existing data directories have the record under this name. */
 export const recordFileName = "raft/bootstrap";
 const checksumBytes = 4;
-/** The longest record. 255 servers take about 80 kB. */
+/** The maximum size of a record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
 
 export function encodeRecord(record: BootstrapRecord): Bytes {
@@ -64,7 +64,7 @@ export function encodeRecord(record: BootstrapRecord): Bytes {
   return file;
 }
 
-/** Returns undefined if the bytes are no record. */
+/** Returns undefined if the bytes are not a valid record. */
 export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   if (file.length < checksumBytes || file.length > recordBytesMax) return undefined;
   const content = file.subarray(checksumBytes);

@@ -10,7 +10,7 @@ const forgivenFailuresMax = 1;
 export interface LocalStateInput {
   readonly checks: ReadonlyMap<string, { readonly check: CheckFields }>;
   readonly services: { has(serviceId: string): boolean };
-  /** Grows with each change. */
+  /** Increases with each change. */
   readonly version: number;
 }
 
@@ -20,8 +20,8 @@ export interface AliasInput {
   checksOf(serviceId: string): readonly CheckFields[];
   serviceExists(serviceId: string): boolean;
   /**
-   * Returns the service and node that a check is an alias of. Undefined if the check is no alias,
-   * or one of another node.
+   * Returns the service and node that a check is an alias of. Returns undefined if the check is not
+   * an alias, or if its target is on another node.
    */
   targetOf(checkId: string): AliasTarget | undefined;
 }
@@ -71,14 +71,14 @@ export function certainCheckOutcome(status: "passing" | "warning" | "critical", 
   return { status, output, certain: true };
 }
 
-/** Reports a node now and after each change, until the returned function is called. */
+/** Reports the state of a node now and after each change, until the returned function is called. */
 export type WatchNode = (
   request: { readonly node: string; readonly token: string },
   onResult: (found: NodeInfo | undefined) => void,
   onError: (error: unknown) => void,
 ) => () => void;
 
-/** An alias of another node, or of a service there. It follows that node in the catalog. */
+/** An alias of another node, or of a service on it. It watches that node in the catalog. */
 export class RemoteAlias {
   /** Undefined until the servers have answered or failed. */
   outcome: CheckOutcome | undefined;

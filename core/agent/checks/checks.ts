@@ -39,19 +39,19 @@ export type ChecksMachineInput =
   | { readonly kind: "wake"; readonly until?: Millis }
   /** Replaces a check with the same ID. */
   | { readonly kind: "add"; readonly plan: CheckPlan }
-  /** The same, but what has happened to the replaced check counts for the new one. */
+  /** Like "add", but the new check keeps the timers and result counts of the replaced one. */
   | { readonly kind: "update"; readonly plan: CheckPlan }
   | { readonly kind: "remove"; readonly id: string }
-  /** Somebody wants a result now. Does nothing while the check runs or waits for its turn. */
+  /** Runs the check on demand. Does nothing if the check is already running or queued. */
   | { readonly kind: "demand"; readonly id: string }
   | { readonly kind: "finished"; readonly run: number; readonly outcome: CheckOutcome }
   /**
-   * The run's time is over, and it cannot be ended. `outcome` counts as its result. The check does
-   * not run again before this run has ended.
+   * The run has timed out, and cannot be aborted. `outcome` counts as its result. The check does
+   * not run again until this run has finished.
    */
   | { readonly kind: "overdue"; readonly run: number; readonly outcome: CheckOutcome }
   | { readonly kind: "ttlUpdate"; readonly id: string; readonly status: CheckStatus; readonly output: string }
-  /** The check goes on as an earlier run of the agent left it. */
+  /** Restores the check's state as an earlier run of the agent persisted it. */
   | { readonly kind: "resume"; readonly id: string; readonly persistedStatus: PersistedStatus }
   /** A local check, a service or a followed node changed, so aliases may have another status. */
   | { readonly kind: "localChanged" };
@@ -89,15 +89,18 @@ const runsMax = 256;
 /** How many of the running checks may be processes. */
 const scriptsMax = 64;
 const reapInterval: Millis = 30_000;
-/** The longer one is a multiple of the shorter, so checks of all intervals meet. */
+/** The longer tick is a multiple of the shorter one, so checks of all intervals run together. */
 const ticks: readonly Millis[] = [250, 50];
 const aliasInterval: Millis = 60_000;
 /** If this machine cannot carry out a check that many times in a row, the check is critical. */
 const excusesMax = 10;
-/** Such a run is repeated this soon, so that a long interval does not keep a status for hours. */
+/**
+ * Such a run is retried within this time, so that a long interval does not keep an old status for
+ * hours.
+ */
 const excusedIntervalMax: Millis = 10_000;
 
-/** One check. `at` is the next time at which it has something to do. */
+/** The state of one check. `at` is its next deadline. */
 interface Entry extends HeapItem {
   readonly plan: CheckPlan;
   at: Millis;
@@ -107,7 +110,7 @@ interface Entry extends HeapItem {
   failures: number;
   /** Counts every critical result. `failures` is for thresholds, and does not begin at 0. */
   failuresInARow: number;
-  /** When the last run ended, or the last update came. */
+  /** When the last run finished, or the last TTL update arrived. */
   lastRun: Millis | undefined;
   /** Runs in a row that this machine could not carry out. */
   excuses: number;
@@ -179,7 +182,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     if (!runsFromAlarm(plan)) return { expires, criticalSince, due: due === Infinity ? undefined : due };
     // Requests wait for an alarm that is due, so a run that has begun moves it at once.
     const nextRun = entry.run === 0 ? entry.at : entry.at + plan.timeout + plan.interval;
-    // Results beyond a threshold decide nothing, and counting them would cost a write for each.
+    // Results beyond a threshold have no effect, and counting each one would cost a write.
     const counts = {
       successes: Math.min(entry.successes, plan.successesNeeded),
       failures: Math.min(entry.failures, plan.failuresNeeded),
@@ -228,7 +231,9 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     }
   }
 
-  /** Returns the runs to start now. Call it after each step, because a finished run makes room. */
+  /**
+   * Returns the runs to start now. Call it after each step, because a finished run frees a slot.
+   */
   takeRuns(): readonly CheckRunRequest[] {
     const runs: CheckRunRequest[] = [];
     while (this.#running.size < runsMax) {
@@ -244,7 +249,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     return runs;
   }
 
-  /** Returns what the local state has to learn, in order. */
+  /** Returns the results to apply to the local state, in order. */
   takeResults(): readonly CheckResult[] {
     const results = this.#results;
     this.#results = [];
@@ -359,8 +364,8 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   }
 
   /**
-   * Counts equal results in a row, and returns the status that they amount to. Passing and warning
-   * count as equal, since neither is critical. Undefined means too few results to change anything.
+   * Counts consecutive equal results, and returns the resulting status. Passing and warning count
+   * as equal, since neither is critical. Returns undefined if no threshold is reached yet.
    */
   #judge(
     entry: Entry,

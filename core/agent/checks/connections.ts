@@ -1,6 +1,6 @@
 /**
- * Checks that speak over a connection of their own: TLS, an HTTP/2 ping, gRPC's health protocol;
- * and UDP. Each function returns the result in Consul's words, and never rejects.
+ * Checks that open their own connection (TLS, HTTP/2 ping, gRPC health), and UDP checks. Each
+ * function returns a result with Consul's output text, and never rejects.
  */
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
@@ -12,7 +12,7 @@ import type { Millis } from "../../types/ids.ts";
 import { Http2Connection, type Http2Response } from "./http2.ts";
 import { failureOutcome, parseDialAddress, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
-/** Connects and ends a handshake of TLS. */
+/** Connects and completes a TLS handshake. */
 export async function runSecureTcp(
   ports: RunDependencies,
   definition: CheckDefinition,
@@ -74,7 +74,7 @@ function grpcHeaders(authority: string, secure: boolean) {
   ] as const;
 }
 
-/** A message that is not compressed, with its length before it. The service is its only field. */
+/** Encodes an uncompressed, length-prefixed message whose only field is the service. */
 function healthRequest(service: string): Bytes {
   const name = utf8(service);
   const message = name.length === 0 ? emptyBytes : concat([Uint8Array.of(0x0a, ...varint(name.length)), name]);
@@ -89,7 +89,7 @@ function varint(value: number): readonly number[] {
 
 const servingStatuses = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"] as const;
 
-/** Reads field 1 of the answer, and skips all others. Protocol Buffers leave out a zero. */
+/** Reads field 1 of the response, and skips all others. Protocol Buffers omit a zero value. */
 function servingStatus(body: Bytes): number {
   let at = 5;
   let status = 0;
@@ -199,7 +199,7 @@ async function connected<Result>(
   }
 }
 
-/** The other machine says within a moment that nobody listens. Silence is no failure. */
+/** How long to wait for a "port unreachable" error. Getting no response is not a failure. */
 const unreachableWait: Millis = 1000;
 
 export async function runUdp(

@@ -53,7 +53,7 @@ export interface ChecksDriverOptions extends RunDependencies {
   readonly onReap: (serviceId: string, checkId: string) => void;
 }
 
-/** How often the driver looks for changes that affect aliases and are no check results. */
+/** How often the driver polls for changes, other than check results, that affect aliases. */
 const aliasPollInterval: Millis = 1000;
 /**
  * How long a program may take to die after its timeout. A program that waits for a dead disk or
@@ -82,10 +82,10 @@ export class ChecksDriver {
   readonly #demands: OnDemandRuns;
   readonly #definitions = new Map<string, CheckDefinition>();
   readonly #remoteAliases = new Map<string, RemoteAlias>();
-  /** Ends a run. The key is the run's number. */
+  /** Cancels a run. The key is the run's number. */
   readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
   readonly #waiting: { set(value: number): void };
-  /** Undefined until `resume`, so that loading the checks does not overwrite what was kept. */
+  /** Undefined until `resume`, so that loading the checks does not overwrite persisted statuses. */
   #statuses: PersistedStatuses | undefined;
   /** Valid until the sessions' index or a definition changes. */
   #sessionChecks: { readonly index: LogIndex; readonly ids: ReadonlySet<string> } | undefined;
@@ -150,7 +150,7 @@ export class ChecksDriver {
     return this.#options.alarms !== undefined;
   }
 
-  /** Lets the checks go on from their persisted alarms. Called once, when all checks are loaded. */
+  /** Restores the checks' state from their persisted alarms. Called once, when all are loaded. */
   resume(): void {
     const { alarms, clock } = this.#options;
     if (alarms === undefined) return;
@@ -184,7 +184,7 @@ export class ChecksDriver {
     return this.#sessionChecks.ids;
   }
 
-  /** After a pause, the updates of TTL checks may still wait in the sockets. */
+  /** After the process was paused, updates of TTL checks may still be unread in the sockets. */
   #wake(): ChecksMachineInput {
     return { kind: "wake", until: missedDeadlineCutoff(this.#options.clock) };
   }
@@ -202,7 +202,7 @@ export class ChecksDriver {
       );
   }
 
-  /** Ends the current run and drops its result. Does nothing if there is no such check. */
+  /** Cancels the current run and drops its result. Does nothing if there is no such check. */
   remove(id: string): void {
     this.#cancel(id);
     this.#definitions.delete(id);
@@ -211,7 +211,7 @@ export class ChecksDriver {
     this.#keep(id);
   }
 
-  /** Reports the result before it returns. Returns false if this is no TTL check. */
+  /** Reports the result before it returns. Returns false if the check is not a TTL check. */
   updateTtl(id: string, status: CheckStatus, output: string): boolean {
     const definition = this.#definitions.get(id);
     if (definition === undefined || !this.#machine.hasTtl(id)) return false;
@@ -243,7 +243,7 @@ export class ChecksDriver {
     return output;
   }
 
-  /** Ends every run. Nothing is reported any more. */
+  /** Cancels every run. No further results are reported. */
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -262,8 +262,8 @@ export class ChecksDriver {
   }
 
   /**
-   * Carries out what the machine hands out, until there is nothing left. The work itself may feed
-   * the machine again.
+   * Processes the state machine's output until none is left. Processing may give the machine new
+   * input.
    */
   #turn(): void {
     if (this.#turning) return;
@@ -383,7 +383,7 @@ export class ChecksDriver {
   #aliasOutcome(definition: CheckDefinition): CheckOutcome {
     const remote = this.#remoteAliases.get(definition.id);
     if (remote === undefined) return aliasOutcome(definition.id, aliasTarget(definition), this.#aliasInput);
-    // The check stays as it is until the first answer, so that a reload does not make it fail.
+    // The check keeps its status until the first response, so that a reload does not fail it.
     const { status = "critical", output = "" } =
       remote.outcome ?? this.#options.localState.checks.get(definition.id)?.check ?? {};
     // Two nodes that alias each other would otherwise quote each other at ever greater length.

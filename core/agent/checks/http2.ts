@@ -58,7 +58,7 @@ export interface Http2Response {
   readonly body: Bytes;
 }
 
-/** All methods reject if the connection ends, and if the peer does not speak HTTP/2. */
+/** All methods reject if the connection closes, or if the peer does not speak HTTP/2. */
 export class Http2Connection {
   readonly #stream: ByteStream;
   readonly #reader = new ValueReader({ read: () => this.#receive() });
@@ -113,7 +113,7 @@ export class Http2Connection {
     return concat(pieces);
   }
 
-  /** The next frame that is not about the connection itself. */
+  /** Returns the next frame that is not a connection-level control frame. */
   async #next(): Promise<Frame> {
     for (;;) {
       const next = await this.#read();

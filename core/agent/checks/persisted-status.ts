@@ -37,7 +37,7 @@ const durableTtlShare = 0.6;
 /** The two clocks are rounded separately, so their difference varies although neither was set. */
 const clockJitterMax: Millis = 2;
 
-/** Takes and gives times of the monotonic clock. */
+/** All times that this class accepts and returns are on the monotonic clock. */
 export class PersistedStatuses {
   readonly #alarms: Alarms;
   readonly #clock: Clock;

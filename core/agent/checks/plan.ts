@@ -38,8 +38,8 @@ const networkTimeout: Millis = 10_000;
 const programTimeout: Millis = 30_000;
 
 /**
- * Returns undefined for a definition that triggers nothing. Only others set the status of such a
- * check.
+ * Returns undefined for a definition without a trigger. The status of such a check is only set
+ * externally.
  */
 export function planCheck(definition: CheckDefinition): CheckPlan | undefined {
   const { id, serviceId, timeout } = definition;

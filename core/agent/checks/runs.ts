@@ -1,4 +1,4 @@
-/** One run of a check through a port, with its result in Consul's words. A run never rejects. */
+/** Runs a check once through a port. The result has Consul's output text. A run never rejects. */
 
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
@@ -16,7 +16,9 @@ export interface RunDependencies {
   readonly httpClient?: HttpClient;
   readonly streams?: Streams;
   readonly tls?: Pick<Tls, "wrap">;
-  /** The agent's own certificate and CAs, if checks use them. A check's keys win. */
+  /**
+   * The agent's own certificate and CAs, if checks use them. A check's settings take precedence.
+   */
   readonly agentTls?: () => Partial<TlsOptions>;
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;
@@ -88,7 +90,10 @@ export async function runTcp(ports: RunDependencies, definition: CheckDefinition
   }
 }
 
-/** Reads "host:port" or "[host]:port". The port may be a name, as "http". Rejects in Go's words. */
+/**
+ * Parses "host:port" or "[host]:port". The port may be a name, such as "http". Rejects with Go's
+ * error text.
+ */
 export async function parseDialAddress(
   target: string,
   network: "tcp" | "udp",

@@ -7,7 +7,7 @@ import type { AliasInput } from "./alias.ts";
 
 /** The sessions of this agent's node. */
 export interface SessionsInput {
-  /** Changes when a session is created or ends. */
+  /** Changes when a session is created or destroyed. */
   index(): LogIndex;
   /** Whether a session names this check. */
   hasSession(checkId: string): boolean;

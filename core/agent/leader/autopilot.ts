@@ -46,7 +46,7 @@ export interface AutopilotInput {
   readonly healthySince: ReadonlyMap<NodeId, Millis>;
   /** Servers that must not be added, demoted or removed now. */
   readonly skipped?: ReadonlySet<NodeId>;
-  /** Servers that are leaving and still answer. They can confirm the removal of each other. */
+  /** Servers that are leaving but still respond. They can confirm each other's removal. */
   readonly leaving?: ReadonlySet<NodeId>;
 }
 
@@ -93,7 +93,7 @@ export function nextRaftConfigChange(view: AutopilotInput): AutopilotAction | un
 
 /**
  * Returns true if the cluster still has a majority of live voters without the servers `gone`. A
- * cluster without a majority cannot even take a server back.
+ * cluster without a majority cannot even add a server again.
  */
 export function hasQuorumWithout(
   view: Pick<AutopilotInput, "servers" | "members" | "datacenter" | "self" | "leaving">,
@@ -120,7 +120,7 @@ export interface DeadServers {
   readonly failed: readonly string[];
   /** The servers that gossip does not know. */
   readonly unknown: readonly NodeId[];
-  /** The reason why the voters among them must stay. Undefined if they may go. */
+  /** Why the voters among these servers must stay. Undefined if they may be removed. */
   readonly keep: string | undefined;
 }
 
@@ -152,19 +152,19 @@ export function removableDeadServers(view: Omit<AutopilotInput, "now" | "healthy
 
 const lookInterval: Millis = 1000;
 /**
- * How long a server stays out after an operator has removed it, if it is still alive. Consul 1.8
- * adds it again with its next full pass.
+ * How long a live server is not added again after an operator has removed it. Consul 1.8 adds it
+ * again with its next full pass.
  */
 const removedFor: Millis = 60_000;
-/** How long an operator's change waits for another one to end, and how often it looks. */
+/** How long an operator's change waits for another change to finish, and how often it polls. */
 const turnWaitMax: Millis = 4000;
 const turnPause: Millis = 20;
-/** A server is out of reach if it has not answered this many heartbeats. */
+/** A server is considered unreachable after it has missed this many heartbeats. */
 const heartbeatsMissedMax = 10;
 /**
- * How long a new server may take to say to which cluster it belongs. It may have to write to a slow
- * disk first. After `membershipTimeout` the others do not wait any longer, and the next poll uses
- * the answer.
+ * How long a new server may take to report which cluster it belongs to. It may have to write to a
+ * slow disk first. After `membershipTimeout`, other changes stop waiting for it, and the next poll
+ * uses the response.
  */
 const claimTimeout: Millis = 30_000;
 const membershipTimeout: Millis = 2000;
@@ -196,22 +196,22 @@ export interface AutopilotOptions {
 export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #healthySince = new Map<NodeId, Millis>();
-  /** Servers of other clusters that the log has already reported. */
+  /** Servers of other clusters that have already been logged. */
   readonly #reported = new Set<NodeId>();
   /** Servers that an operator has removed, and until when each stays out. */
   readonly #removed = new Map<NodeId, Millis>();
-  /** Pending questions to new servers about their cluster, until a round has used the answer. */
+  /** Pending `claim` requests to new servers, kept until a round has used the response. */
   readonly #pendingRequests = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
   #leading = false;
   #isLeaving = false;
   #looking: Promise<void> | undefined;
   #timer: Timer | undefined;
   #cleanupAt: Millis = 0;
-  /** The end of the log when the last round had ended. */
+  /** The last index of the log at the end of the previous round. */
   #indexBefore: LogIndex = 0;
   /**
-   * The servers that gossip did not know at the last cleaning. A server goes only at the second
-   * cleaning, because a new leader may not have met everyone yet.
+   * The servers that gossip did not know at the last cleanup. A server is removed only at the
+   * second cleanup, because a new leader may not have discovered all members yet.
    */
   #unknownBefore: ReadonlySet<NodeId> = new Set();
 
@@ -236,8 +236,8 @@ export class Autopilot {
   }
 
   /**
-   * Ends all automatic changes. If all servers leave together, the last leader would otherwise
-   * remove the others, and only its own disk could start the cluster again.
+   * Stops all automatic changes. If all servers leave together, the last leader would otherwise
+   * remove the others, and the cluster could only be restarted from that leader's disk.
    */
   onLeaving(): void {
     this.#isLeaving = true;
@@ -276,9 +276,9 @@ export class Autopilot {
   }
 
   /**
-   * Refuses a removal if the remaining servers cannot confirm it. The removal would stay unfinished
-   * in the log, and nobody could lead until the servers out of reach were back. Consul 1.8 lets
-   * that happen.
+   * Rejects a removal if the remaining servers cannot commit it. The removal would stay uncommitted
+   * in the log, and no leader could be elected until the unreachable servers were back. Consul 1.8
+   * allows that.
    */
   #checkQuorumWithout(id: NodeId): void {
     const { others, reached, isQuorum } = this.#votersWithout(id);
@@ -295,8 +295,8 @@ export class Autopilot {
   }
 
   /**
-   * Makes the change when no other one is under way. A new leader's first entry also counts as one.
-   * Rejects with `rejected` if that takes long.
+   * Applies the change once no other change is in progress. A new leader's first entry also counts
+   * as a change. Rejects with `rejected` if the wait times out.
    */
   async #changeInTurn(membership: MembershipChange): Promise<void> {
     const { clock } = this.#options;
@@ -352,9 +352,9 @@ export class Autopilot {
   }
 
   /**
-   * Returns true if a voter may stop counting now. This asks the connections, because gossip is
-   * late and can be forged. A link also closes when a server restarts or a certificate changes, so
-   * a voter that was heard a moment ago stays, unless it has said that it leaves.
+   * Returns true if a voter may be removed or demoted now. This checks the connections, because
+   * gossip lags and can be forged. A connection also closes when a server restarts or a certificate
+   * changes, so a voter that responded recently stays, unless it has announced that it is leaving.
    */
   #mayLose(id: NodeId): boolean {
     const { nodeId, peers } = this.#options;
@@ -363,8 +363,9 @@ export class Autopilot {
   }
 
   /**
-   * Returns true if a majority of the other voters stores new entries. One whose disk hangs still
-   * answers, but could not commit the removal, and the removed voter could then no longer help.
+   * Returns true if a majority of the other voters is storing new entries. A voter whose disk hangs
+   * still responds, but could not commit the removal, and the removed voter could then no longer
+   * help.
    */
   #isStoringWithout(id: NodeId): boolean {
     const { raft, nodeId } = this.#options;
@@ -411,7 +412,7 @@ export class Autopilot {
     return false;
   }
 
-  /** Undefined if it does not say. */
+  /** Resolves with undefined if the server does not report its cluster. */
   async #fetchClusterOf(id: NodeId): Promise<readonly NodeId[] | undefined> {
     const { requests, raft, logger } = this.#options;
     const ours = raft.servers().map((server) => server.id);
@@ -441,7 +442,7 @@ export class Autopilot {
     const { lastContactThreshold, maxTrailingLogs } = autopilot;
     const now = clock.monotonic();
     const alive = new Set(serversAmong(members, datacenter).flatMap((server) => (server.alive ? [server.id] : [])));
-    // A server that comes back may be of another cluster by then.
+    // A server that comes back may belong to another cluster by then.
     for (const id of this.#pendingRequests.keys()) if (!alive.has(id)) this.#pendingRequests.delete(id);
     for (const { id, voter } of servers) {
       const progress = raft.progressOf(id);
@@ -467,7 +468,7 @@ export class Autopilot {
     const unknownBefore = this.#unknownBefore;
     this.#unknownBefore = new Set(dead.unknown);
     if (dead.keep !== undefined) logger.log("debug", "Failed to remove dead servers", { reason: dead.keep });
-    // The quorum does not depend on non-voters, so they go in any case.
+    // The quorum does not depend on non-voters, so they are always removed.
     const { failed, unknown } =
       dead.keep === undefined ? dead : removableDeadServers({ ...view, servers: view.servers.filter(({ voter }) => !voter) });
     for (const name of failed) {

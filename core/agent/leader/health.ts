@@ -34,9 +34,9 @@ export interface AutopilotHealthInput {
   /** The statistics of the servers that answered. */
   readonly stats: ReadonlyMap<NodeId, RaftStats>;
   readonly settings: Pick<AutopilotSettings, "lastContactThreshold" | "maxTrailingLogs">;
-  /** How long ago, besides the threshold, a healthy server may have heard from the leader. */
+  /** Extra time, beyond the threshold, since a healthy server last heard from the leader. */
   readonly contactGrace: Millis;
-  /** The result of the last judgement. */
+  /** The result of the previous evaluation. */
   readonly before: readonly ServerHealth[];
   readonly now: EpochMillis;
 }
@@ -74,7 +74,7 @@ export function computeClusterHealth(view: AutopilotHealthInput): ClusterHealth 
       ...(member?.readReplica === true && { readReplica: true }),
       ...(stats?.writeFailure && { writeFailure: stats.writeFailure }),
       ...(stats?.disk && { disk: stats.disk }),
-      // A server that does not answer keeps its time.
+      // A server that does not respond keeps its previous time.
       stableSince:
         stats === undefined
           ? undefined
@@ -119,7 +119,7 @@ export interface ClusterHealthMonitorOptions {
   readonly calls: { raftStats(server: RaftServer, timeout: Millis): Promise<RaftStats> };
 }
 
-/** Judges the health again and again while this server leads. */
+/** Evaluates the health of the servers periodically while this server is the leader. */
 export class ClusterHealthMonitor {
   readonly #options: ClusterHealthMonitorOptions;
   #current: ClusterHealth = { healthy: false, failureTolerance: 0, servers: undefined };
@@ -137,7 +137,7 @@ export class ClusterHealthMonitor {
     this.#toleranceGauge = metrics.gauge("autopilot.failure_tolerance");
   }
 
-  /** The result of the last judgement. It has no servers before the first one. */
+  /** The result of the last evaluation. It lists no servers before the first one. */
   get current(): ClusterHealth {
     return this.#current;
   }
@@ -153,8 +153,8 @@ export class ClusterHealthMonitor {
   }
 
   /**
-   * Asks the servers once, for a cluster that has no leader. None is healthy then, but the result
-   * says which ones cannot write. Callers at the same time share it.
+   * Queries the servers once, for a cluster that has no leader. No server is healthy then, but the
+   * result shows which ones cannot write. Concurrent callers share the result.
    */
   withoutLeader(): Promise<ClusterHealth> {
     this.#pendingHealth ??= this.#fetchStats().then((stats) => {
@@ -192,7 +192,7 @@ export class ClusterHealthMonitor {
     this.#timer = clock.after(rest, () => void this.#look(stage));
   }
 
-  /** Returns the current view, without the answers of the servers. */
+  /** Returns the current view, without the servers' responses. */
   #view(): Omit<AutopilotHealthInput, "stats" | "before" | "now"> {
     const { nodeId, config, raft, identities } = this.#options;
     return {

@@ -38,7 +38,7 @@ type Claim = Pick<NodeRecord, "id" | "node" | "address">;
 
 export class NodeIdentityGuard {
   readonly #options: NodeIdentityGuardOptions;
-  /** By folded node name, the claim of the placements that are proposed, but not applied yet. */
+  /** The claims of placements that are proposed but not yet applied, by case-folded node name. */
   readonly #pending = new Map<string, { readonly claim: Claim; count: number }>();
 
   constructor(options: NodeIdentityGuardOptions) {
@@ -46,9 +46,9 @@ export class NodeIdentityGuard {
   }
 
   /**
-   * Returns at most one member for each server that is connected or in the configuration. Claims of
-   * others are left out, a server that answers the leader is alive, and the tags of a read replica
-   * are corrected.
+   * Returns at most one member for each server that is connected or in the configuration. Other
+   * members that claim its identity are omitted, a server that responds to the leader is reported
+   * as alive, and the tags of a read replica are corrected.
    */
   servers(): readonly Member[] {
     const { config, raft, members, nodeId } = this.#options;
@@ -64,8 +64,8 @@ export class NodeIdentityGuard {
   }
 
   /**
-   * Returns the reason why the catalog must not follow this news of gossip now, or undefined.
-   * `reaped` means that gossip has forgotten the member.
+   * Returns why this gossip update must not be applied to the catalog now, or undefined. `reaped`
+   * means that gossip has forgotten the member.
    */
   memberRejectReason(member: Member, reaped: boolean): string | undefined {
     const { catalog, config } = this.#options;
@@ -86,7 +86,7 @@ export class NodeIdentityGuard {
     return isAlive ? this.#conflict({ id, node: member.name, address: member.address }) : undefined;
   }
 
-  /** True for this server, and for one whose connection confirms what the member's tags say. */
+  /** True for this server, and for a server whose connection confirms the member's tags. */
   isServer(member: Member): boolean {
     const { config, members, nodeId, peers } = this.#options;
     const { id = "", port, role } = member.tags;
@@ -163,7 +163,7 @@ export class NodeIdentityGuard {
     return isAlive ? { id: owner.id, node: member.name, address: member.address } : undefined;
   }
 
-  /** Describes a server that answers this leader and does not leave, or this server itself. */
+  /** Describes this server, or a server that responds to this leader and is not leaving. */
   #responsiveServer(id: NodeId): (Claim & { readonly at: Address }) | undefined {
     const { config, raft, members, nodeId, peers } = this.#options;
     if (id === nodeId) {
@@ -186,7 +186,7 @@ export class NodeIdentityGuard {
     const own = claimed.filter((member) =>
       name === undefined ? member.address === at.host && member.tags["port"] === port : member.name === name,
     );
-    // A server that was renamed is there twice.
+    // A server that was renamed appears twice.
     const known = own.find(({ status }) => status === "alive") ?? own[0];
     const replicaTag = this.#isReadReplica(id, known) ? "1" : "0";
     const described = (base: Member | undefined, status: Member["status"]): Member => ({

@@ -60,7 +60,7 @@ export interface LeaderOptions {
   readonly raft: Pick<LeaderRaft, "write" | "lastTerm">;
   readonly members: Pick<Members, "members" | "lan" | "announceLeader" | "announceRestore">;
   readonly identities: ReconciliationOptions["identities"];
-  /** Those of the plugins, which are set up after this object is made. */
+  /** Returns the plugins' leader routines. Plugins are set up after this object is created. */
   readonly routines: () => readonly LeaderRoutine[];
   readonly sessions: SessionExpiry;
   readonly autopilot: Pick<Autopilot, "start" | "look" | "stop" | "onLeaving">;
@@ -77,11 +77,11 @@ export class Leader {
   readonly #barrierTime: Sample;
   #leading = false;
   /**
-   * Counts how often this server began and ceased to lead. Work from an earlier stage has no
+   * Counts how often this server gained or lost leadership. Work from an earlier stage has no
    * effect.
    */
   #stage = 0;
-  /** Ends the delay between two attempts to establish leadership. */
+  /** Cuts short the delay between two attempts to establish leadership. */
   #goOn: (() => void) | undefined;
   #restoreTimer: Timer | undefined;
 
@@ -100,10 +100,10 @@ export class Leader {
   }
 
   /**
-   * Begins the routines. Calls `onLeading` when reads by this leader see everything that earlier
-   * leaders committed. If a step fails, tries again for as long as this server leads, because a
-   * leader without them would end no session and add no server. Resolves when all is done, or
-   * when this server is no longer the leader. Never rejects.
+   * Starts the routines. Calls `onLeading` when reads by this leader see everything that earlier
+   * leaders committed. If a step fails, retries for as long as this server leads, because a leader
+   * without its routines would neither expire sessions nor add servers. Resolves when all steps are
+   * done, or when this server is no longer the leader. Never rejects.
    */
   async establish(onLeading: () => void): Promise<void> {
     const stage = ++this.#stage;
@@ -217,7 +217,7 @@ export class Leader {
     this.#options.autopilot.onLeaving();
   }
 
-  /** Ends the routines, because this server is no longer the leader or stops. */
+  /** Stops the routines, because this server has lost leadership or is shutting down. */
   resign(): void {
     const { sessions, autopilot, health } = this.#options;
     this.#stage++;
@@ -298,8 +298,8 @@ export class Leader {
   }
 
   /**
-   * Called when the whole state was replaced. The time of each session restarts, and all members
-   * are compared again. The agents send what has changed since the snapshot.
+   * Called when the whole state was replaced. Each session's TTL restarts, and all members are
+   * reconciled again. The agents send what has changed since the snapshot.
    */
   #startAfresh(): void {
     const { logger, members, raft } = this.#options;

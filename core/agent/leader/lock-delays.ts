@@ -14,9 +14,9 @@ import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
-/** The most delays that one command ends. Each may have the keys of one entry of the log. */
+/** The most delays that one command expires. Each may hold as many keys as one log entry. */
 const delaysPerCommandMax = 16;
-/** The time until a command that has failed is written again. */
+/** The delay before a failed command is retried. */
 const retryInterval: Millis = 1000;
 
 export interface LockDelayTimersOptions {
@@ -35,9 +35,9 @@ const nameOf = ({ index, duration }: LockDelay): string => `lock-delay/${index}/
 
 export class LockDelayTimers {
   readonly #options: LockDelayTimersOptions;
-  /** When each delay ends, on the monotonic clock. */
+  /** When each delay expires, on the monotonic clock. */
   readonly #ends = new Map<string, Millis>();
-  /** The table that `#ends` is about. A snapshot or a restore replaces it. */
+  /** The table that `#ends` refers to. A snapshot or a restore replaces it. */
   #table: Catalog["lockDelays"] | undefined;
   /** Undefined unless this server leads. */
   #deadlines: DeadlineQueue<Running> | undefined;

@@ -48,10 +48,13 @@ const unknownInterval: Millis = 10_000;
  * unknown node for this long after it first becomes the leader.
  */
 const rejoinGracePeriod: Millis = 60_000;
-/** How often postponed news is looked at again. Beyond so many members, it waits for a pass. */
+/**
+ * How often postponed updates are retried, and for how many members. Updates beyond that limit wait
+ * for the next full pass.
+ */
 const postponedInterval: Millis = 1000;
 const postponedMax = 256;
-/** Not logged, because gossip tells of every new server before it is connected. */
+/** Not logged, because gossip reports every new server before it is connected. */
 const unconfirmedServer = "no connection confirms that it is a server";
 
 export interface ReconciliationOptions {
@@ -77,13 +80,13 @@ export class Reconciliation {
   readonly #options: ReconciliationOptions;
   readonly #passTime: Sample;
   readonly #memberTime: Sample;
-  /** The members that are being worked on, each with the latest news since then. */
+  /** The members that are being reconciled, each with the latest update that arrived meanwhile. */
   readonly #underWay = new Map<string, News | undefined>();
   /** For each running pass, the members that changed since it began. */
   readonly #overtaken = new Set<Set<string>>();
   /**
-   * Nodes with {@link serfHealth} that gossip did not know at the last pass. It may not have met
-   * everyone yet.
+   * Nodes with {@link serfHealth} that gossip did not know at the last pass. Gossip may not have
+   * discovered all members yet.
    */
   #unknown: ReadonlySet<string> = new Set();
   /** The names, in folded case, that were in `#unknown`, until their members come back. */
@@ -112,7 +115,7 @@ export class Reconciliation {
     this.#memberTime = metrics.sample("leader.reconcileMember");
   }
 
-  /** Begins the work, because this server leads, or because a restore has brought other nodes. */
+  /** Starts reconciling, because this server became the leader or a restore replaced the nodes. */
   start(): void {
     this.#unknown = new Set();
     this.#missed.clear();
@@ -145,7 +148,7 @@ export class Reconciliation {
     this.#timer = timer;
   }
 
-  /** Compares all members, and removes the nodes of those that gossip has forgotten. */
+  /** Reconciles all members, and removes the nodes of members that gossip has forgotten. */
   async all(): Promise<void> {
     const { clock } = this.#options;
     const begun = clock.monotonic();
@@ -163,7 +166,7 @@ export class Reconciliation {
     if (this.#leading) this.#passTime.observe(clock.monotonic() - begun);
   }
 
-  /** Compares one member that has changed. `reaped` means that gossip has forgotten it. */
+  /** Reconciles one member that has changed. `reaped` means that gossip has forgotten it. */
   async one(member: Member, reaped = false): Promise<void> {
     if (!this.#leading) return;
     for (const names of this.#overtaken) names.add(member.name);
@@ -171,8 +174,8 @@ export class Reconciliation {
   }
 
   /**
-   * If the member is being worked on already, resolves at once, and the running work takes these
-   * news over.
+   * If the member is already being reconciled, resolves at once, and the running task handles this
+   * update next.
    */
   async #inTurn(news: News): Promise<void> {
     const { name } = news.member;
@@ -203,9 +206,9 @@ export class Reconciliation {
   }
 
   /**
-   * Removes nodes with the leader's check that gossip does not know. Gossip forgot them while
-   * another server led, or none, so no news will come of them. They go only at the second look,
-   * because a new leader may not have met everyone yet.
+   * Removes nodes that have the leader's check but are unknown to gossip. Gossip forgot them while
+   * this server was not the leader, so no event will report them. They are removed only in the
+   * second pass, because a new leader may not have discovered all members yet.
    */
   async #forgetUnknown(members: readonly Member[], overtaken: ReadonlySet<string>, turns: Turns): Promise<void> {
     if (!this.#leading) return;
@@ -244,7 +247,7 @@ export class Reconciliation {
       return;
     }
     const news = { member, reaped };
-    // Older news must not come back during the write, and replace this.
+    // An older postponed update must not be retried during the write and replace this one.
     this.#postponed.get(member.name)?.timer.cancel();
     const conflictingMembers = this.#conflictingMembersOf(news);
     for (const { name } of conflictingMembers) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
@@ -265,9 +268,9 @@ export class Reconciliation {
   }
 
   /**
-   * Returns the other live members with the name or ID of a member that has no node. To have come
-   * first proves nothing, because a forged leave frees both until it is refuted. So with ACLs,
-   * gossip gives the node to none of them, unless one is a confirmed server.
+   * Returns the other live members with the name or ID of a member that has no node. Being first
+   * proves nothing, because a forged leave frees the name and the ID until it is refuted. With
+   * ACLs, gossip therefore gives the node to none of them, unless one is a confirmed server.
    */
   #conflictingMembersOf({ member, reaped }: News): readonly Member[] {
     const { config, members } = this.#options;
@@ -285,7 +288,9 @@ export class Reconciliation {
     return result?.services.length === 0 && result.node.meta?.[networkSegmentMetaKey] === undefined;
   }
 
-  /** Returns the reason why all or a part of the news must wait, or undefined. */
+  /**
+   * Applies a member update to the catalog. Returns why all or part of it must wait, or undefined.
+   */
   async #follow({ member, reaped }: News): Promise<string | undefined> {
     if (reaped || member.status === "left") await this.#deregister(member.name, reaped ? "reaped" : "left");
     else if (member.status === "failed") await this.#markFailed(member);
@@ -293,7 +298,7 @@ export class Reconciliation {
     return undefined;
   }
 
-  /** Looks at the news again later if there is a reason to reject it now. */
+  /** Schedules a retry of the update if there is a reason to reject it now. */
   #postpone(news: News, rejectReason: string | undefined): void {
     const { clock, logger } = this.#options;
     const { name, address, status } = news.member;
@@ -308,7 +313,7 @@ export class Reconciliation {
     }
   }
 
-  /** Returns the reason why all or a part of the news must wait, or undefined. */
+  /** Returns why all or part of the update must wait, or undefined. */
   async #markAlive(member: Member): Promise<string | undefined> {
     const { catalog, config, identities, logger } = this.#options;
     if (this.#missed.has(foldCase(member.name))) await this.#endSessionsUnlessOutlived(member);
@@ -359,7 +364,9 @@ export class Reconciliation {
     this.#missed.delete(foldCase(name));
   }
 
-  /** Ends the sessions that depend on the node's health, and were created up to `lastIndex`. */
+  /**
+   * Invalidates the sessions that depend on the node's health and were created up to `lastIndex`.
+   */
   async #endSessions(node: string, lastIndex: LogIndex, message: string): Promise<void> {
     const { catalog, clock, logger, raft } = this.#options;
     for (const session of catalog.evaluate({ kind: "nodeSessions", node }).result) {
@@ -388,15 +395,15 @@ export class Reconciliation {
     this.#missed.delete(foldCase(name));
   }
 
-  /** Whether a member has a node. To gossip, a name in another case is another member. */
+  /** Whether a member has a node. Gossip treats a name that differs in case as another member. */
   #isKnown(name: string): boolean {
     const node = this.#options.catalog.nodeNamed(name);
     return node?.node === name && this.#isOfAgent(node);
   }
 
   /**
-   * False for an external node. An agent may register its node before the leader hears of it. An
-   * equal ID proves nothing, because it is no secret.
+   * False for an external node. An agent may register its node before the leader hears of it. A
+   * matching ID proves nothing, because IDs are not secret.
    */
   #isOfAgent({ node, id, meta }: NodeRecord): boolean {
     return this.#healthOf(node) !== undefined || (id !== "" && meta?.[networkSegmentMetaKey] !== undefined);

@@ -54,10 +54,15 @@ export interface SecondaryReplicatorOptions {
 
 /** A burst of changes in the primary datacenter shares one round. */
 const roundPauseMin: Millis = 500;
-/** Short, because a token that was revoked during an outage works here until the next round. */
+/**
+ * Short, because a token that was revoked during an outage stays valid here until the next round.
+ */
 const retryPauseMax: Millis = 8000;
 const concurrentWritesMax = 64;
-/** A primary that was restored to a lower index wakes no query, so a round follows anyway. */
+/**
+ * A primary that was restored to a lower index wakes no blocking query, so a new round starts after
+ * this time in any case.
+ */
 const waitMax: Millis = 60_000;
 
 export class SecondaryReplicator<Table extends string> {
@@ -82,7 +87,7 @@ export class SecondaryReplicator<Table extends string> {
     return { ...this.#progress, isRunning: this.#running !== undefined };
   }
 
-  /** Begins a round at once, also if it runs already: a restore may have replaced the copy. */
+  /** Starts a round at once, even if already running, as a restore may have replaced the copy. */
   start(): void {
     this.stop();
     if (isPrimaryDatacenter(this.#options.config)) return;
@@ -98,14 +103,15 @@ export class SecondaryReplicator<Table extends string> {
 
   async #run(cancel: Cancel): Promise<void> {
     const { clock, config, tokens } = this.#options;
-    // A query outlasts the rounds that other tables cause, as the primary would keep it anyway.
+    // A blocking query stays open across the rounds that other tables trigger, because the primary
+    // would keep it open anyway.
     const waiting = new Map<Table, Promise<unknown>>();
     for (let failures = 0; !cancel.aborted; ) {
       const token = tokens.get("replication");
       const lacksToken = token === "" && config.acl.isEnabled;
       try {
         if (lacksToken) throw new Error('There is no replication token. Set one with "consul acl set-agent-token replication"');
-        // A stale answer could bring a revoked token back.
+        // A stale response could bring a revoked token back.
         const copy = this.#round({ token, cancel, datacenter: config.acl.primaryDatacenter, consistency: "default" });
         const indexes = await copy.update();
         this.#progress = { ...this.#progress, indexes, lastSuccess: clock.wall() };
@@ -137,7 +143,7 @@ export class SecondaryReplicator<Table extends string> {
   }
 }
 
-/** Resolves when the primary's answer has passed `minIndex`, and after a minute at the latest. */
+/** Resolves when the primary's index has passed `minIndex`, or after a minute at the latest. */
 export function waitForPrimaryChange(
   primary: Pick<StoreApi, "readShared">,
   query: Query,
@@ -148,7 +154,10 @@ export function waitForPrimaryChange(
   return primary.readShared<QueryKind, object>(request, { minIndex, wait: waitMax, cancel: readOptions.cancel });
 }
 
-/** Writes in order and in turns. Resolves with the last refusal, which holds up no other record. */
+/**
+ * Writes the records in order, yielding to the event loop. A rejected record does not block the
+ * others. Resolves with the last rejection.
+ */
 export async function writeReplicatedRecords<Item>(
   { raft, clock }: { readonly raft: Pick<LeaderRaft, "write">; readonly clock: Clock },
   items: readonly Item[],

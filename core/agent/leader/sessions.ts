@@ -1,8 +1,8 @@
 /**
- * Ends sessions whose TTL is over. Only the leader has these timers. A new leader starts each one
- * from the beginning, unless the runtime keeps them as alarms.
+ * Expires sessions whose TTL has run out. Only the leader has these timers. A new leader restarts
+ * each of them, unless the runtime persists them as alarms.
  *
- * A session ends after twice its TTL, because it must live for at least its TTL. (Consul 1.8,
+ * A session expires after twice its TTL, because it must live for at least its TTL. (Consul 1.8,
  * session_ttl.go. A session with a TTL of 10 s was measured to live for 19.6 s.) One timer serves
  * all sessions.
  */
@@ -61,14 +61,14 @@ export class SessionExpiry {
   }
 
   /**
-   * Restarts the time of each session. Called when this server begins to lead, and when the
-   * whole state was replaced.
+   * Restarts each session's TTL. Called when this server becomes the leader, and when the whole
+   * state was replaced.
    */
   start(): void {
     this.#timers.removeAll();
     for (const session of this.#catalog.evaluate({ kind: "sessions" }).result) {
       this.#timers.add(session);
-      // The leader that began to end it may be gone.
+      // The leader that started to destroy this session may be gone.
       if (session.isEnding === true) this.#continueDestroy(session.id);
     }
   }
@@ -93,7 +93,7 @@ export class SessionExpiry {
     this.#timers.remove(id);
   }
 
-  /** Returns false if there is no such session, or if it is about to end. */
+  /** Returns false if there is no such session, or if it is about to be destroyed. */
   renew(id: string): boolean {
     const session = this.#catalog.evaluate({ kind: "session", id }).result;
     // The catalog's spelling of the ID counts, because clients may write it in another case.
@@ -111,9 +111,9 @@ export interface SessionTimersOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly alarms?: Alarms | undefined;
-  /** Writes the end of a session to the log. */
+  /** Writes the command that destroys a session to the log. */
   readonly destroy: (id: string) => Promise<void>;
-  /** Converts a Go duration to milliseconds. Returns undefined if it is none. */
+  /** Converts a Go duration to milliseconds. Returns undefined if it is invalid. */
   readonly parseTtl: (ttl: string) => Millis | undefined;
 }
 
@@ -124,8 +124,8 @@ interface Deadline extends HeapItem {
   readonly order: number;
   at: Millis;
   /**
-   * The time by which the heap is ordered. A renewal changes only `at`, and the session gets its
-   * new place when it comes up.
+   * The time by which the heap is ordered. A renewal changes only `at`, and the session is
+   * reinserted when it reaches the top of the heap.
    */
   due: Millis;
   attempts: number;
@@ -134,7 +134,7 @@ interface Deadline extends HeapItem {
 export class SessionTimers {
   readonly #options: SessionTimersOptions;
   readonly #deadlines = new Map<string, Deadline>();
-  /** A heap, because thousands of sessions may end at the same time. */
+  /** A heap, because thousands of sessions may expire at the same time. */
   readonly #byDue = new Heap<Deadline>(
     (left, right) => left.due < right.due || (left.due === right.due && left.order < right.order),
   );
@@ -150,7 +150,9 @@ export class SessionTimers {
     return this.#deadlines.size;
   }
 
-  /** Gives a session the time that its alarm has left for it, or else its full time. */
+  /**
+   * Starts a session's timer with the time that remains on its alarm, or else with the full time.
+   */
   add(session: Pick<SessionRecord, "id" | "ttl">): void {
     const ttl = session.ttl === "" ? 0 : (this.#options.parseTtl(session.ttl) ?? 0);
     if (ttl <= 0) return;
@@ -165,9 +167,9 @@ export class SessionTimers {
   }
 
   /**
-   * Returns false if the end of the session is already on its way to the log, because nobody can
-   * promise then that it lives. Consul 1.8 accepts such a renewal, and the session ends
-   * nevertheless.
+   * Returns false if the command that destroys the session is already on its way to the log,
+   * because the renewal could not be honored. Consul 1.8 accepts such a renewal, and destroys the
+   * session nevertheless.
    */
   renew(id: string): boolean {
     const deadline = this.#deadlines.get(id);
@@ -192,7 +194,7 @@ export class SessionTimers {
     this.clear();
   }
 
-  /** Sets an alarm for the end of a session, and returns its time on the monotonic clock. */
+  /** Sets an alarm for a session's expiry, and returns its time on the monotonic clock. */
   #endAfter(id: string, left: Millis): Millis {
     const { clock, alarms } = this.#options;
     alarms?.set(itemOf(id), { due: clock.wall() + left });
@@ -207,10 +209,7 @@ export class SessionTimers {
     this.#timerAt = Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * A renewal does not move the timer. The timer may therefore fire too early, and then looks
-   * again.
-   */
+  /** A renewal does not move the timer, so the timer may fire early. It is then set again. */
   #arm(at: Millis): void {
     if (at >= this.#timerAt) return;
     this.#timer?.cancel();
@@ -221,7 +220,7 @@ export class SessionTimers {
   #expire(): void {
     this.#timerAt = Number.POSITIVE_INFINITY;
     const now = missedDeadlineCutoff(this.#options.clock);
-    // All sessions of a large service may end together. The rest follows in the next turn.
+    // All sessions of a large service may expire together. The rest are handled in the next turn.
     const turns = new Turns(this.#options.clock);
     for (let first = this.#byDue.peek(); first !== undefined && first.due <= now && !turns.over; first = this.#byDue.peek()) {
       this.#byDue.remove(first);
@@ -240,8 +239,8 @@ export class SessionTimers {
   #end(deadline: Deadline): void {
     const { id } = deadline;
     deadline.attempts++;
-    // The time of the next attempt, if this one fails. When the end of the session is applied, the
-    // session is removed here.
+    // The time of the next attempt, if this one fails. The session is removed from here when the
+    // destroy command is applied.
     const delay = backoffDelay({ min: destroyBackoff, max: destroyBackoffMax }, deadline.attempts - 1);
     deadline.at = this.#options.clock.monotonic() + delay;
     this.#options.logger.log("debug", "Session TTL expired", { session: id });

@@ -45,8 +45,8 @@ export class TombstoneGc {
   }
 
   /**
-   * An agent with alarms may never run for 15 minutes on end. Tombstones are not worth waking it,
-   * so they go at the first start or deletion after their time.
+   * An agent with alarms may never run for 15 minutes at a time. Tombstones are not worth waking
+   * it, so they are removed at the first start or deletion after their deadline.
    */
   #setAlarm(index: LogIndex): void {
     const { alarms, clock } = this.#options;

@@ -15,13 +15,13 @@ import type { LogIndex } from "../../../types/ids.ts";
 import { deepEqual } from "../../../values/same.ts";
 import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "./feed.ts";
 
-/** Names of an instance, and the index of the command that has touched it, if one has. */
+/** Identifies an instance, with the index of the command that changed it, if any. */
 type InstanceRef = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: LogIndex };
 
 export class CatalogFeeds {
   readonly #catalog: Catalog;
   readonly #turns: SharedTurns;
-  /** By the route of the instances that they show. */
+  /** The sources, keyed by the route of the instances that they show. */
   readonly #sources = new Map<string, Set<Source>>();
 
   constructor(catalog: Catalog, turns: SharedTurns) {
@@ -29,11 +29,11 @@ export class CatalogFeeds {
     this.#turns = turns;
   }
 
-  /** Keeps `feed` current until it ends. */
+  /** Keeps `feed` up to date until it is closed. */
   fill(feed: ServiceHealthFeed, subject: SubscriptionKey): void {
     const source = new Source(feed, this.#catalog, this.#turns);
     let unwatch: Unwatch | undefined;
-    // Watchers are told of a restore, or of other gateways, only some turns later.
+    // Watchers learn of a restore or a change of gateways only some event loop turns later.
     let untold: Subscription | undefined;
     feed.catchUp = async () => {
       await source.reading;
@@ -123,7 +123,7 @@ class Source {
     this.#readSoon(ref.touchedAt);
   }
 
-  /** Called at the start, and when the gateways of the service are others. */
+  /** Called at the start, and whenever the service's gateways change. */
   readAll(subject: SubscriptionKey): void {
     const { rows, index } = this.#catalog.instances.of(healthQueryForSubscription(subject));
     this.#listed = [...this.#feed.known(), ...rows];
@@ -153,13 +153,13 @@ class Source {
       if (this.#turns.over) await this.#turns.next();
     }
     feed.isBehind = false;
-    // A restore may have replaced the state meanwhile, and its watchers are told only later.
+    // A restore may have replaced the state meanwhile, and watchers are notified only later.
     if (this.#state.changed) feed.ended.abort(stateReplacedReason);
     if (!feed.ended.aborted) feed.publish(this.#index);
   }
 }
 
-/** A name under which feeds find instances: their own, or the one that they have in the mesh. */
+/** Returns the key under which feeds find instances: their service name, or their mesh name. */
 function routeOf(kind: "name" | "mesh", name: string): string {
   return caseInsensitiveKey(kind, name);
 }

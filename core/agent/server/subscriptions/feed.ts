@@ -12,7 +12,7 @@ import { CancelSource } from "../../../time/cancel-source.ts";
 import { type Bytes, equalBytes } from "../../../types/bytes.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 
-/** Ends the subscriptions of a feed whose index may have gone back. Clients then forget theirs. */
+/** Closes the subscriptions of a feed whose index may have decreased. Clients then reset theirs. */
 export const stateReplacedReason: CloseReason = "replaced";
 
 /** Encodes changes for one protocol. */
@@ -31,19 +31,19 @@ export interface InstanceChange extends ServiceInstanceIdentity {
 export interface Update {
   readonly index: LogIndex;
   readonly changes: readonly InstanceChange[];
-  /** The bytes of all updates of the feed up to this one, and including it. */
+  /** The total size in bytes of the feed's updates, up to and including this one. */
   readonly offset: number;
   next?: Update;
 }
 
 export class ServiceHealthFeed {
-  /** By {@link serviceInstanceKey}. */
+  /** The instances, keyed by {@link serviceInstanceKey}. */
   readonly instances: Map<string, InstanceChange> = new Map();
-  /** Each is called after each update, and when the feed ends. */
+  /** Callbacks that run after each update, and when the feed is closed. */
   readonly subscribers: Set<() => void> = new Set();
   /**
-   * Aborted when the last subscriber has left, or with the `CloseReason` or the error that ends
-   * all.
+   * Aborted when the last subscriber has left, or with the `CloseReason` or error that closes all
+   * subscriptions.
    */
   readonly ended: CancelSource = new CancelSource();
   /** Its index is 0 until the instances are known. */
@@ -51,8 +51,8 @@ export class ServiceHealthFeed {
   /** Set by the source while it has changes that it has not published. */
   isBehind = false;
   /**
-   * Set by a source that can tell when the feed has all changes so far. Waits for that, and
-   * resolves with false if it is not sure.
+   * Set by a source that can tell when the feed is up to date. The function waits for that, and
+   * resolves with false if it cannot be sure.
    */
   catchUp: (() => Promise<boolean>) | undefined;
   readonly #staged = new Map<
@@ -66,7 +66,10 @@ export class ServiceHealthFeed {
     this.ended.addEventListener("abort", () => this.#notify());
   }
 
-  /** Prepares a change of one instance, unless the feed has it like that. Undefined removes it. */
+  /**
+   * Stages a change of one instance, unless the feed already has that state. Passing undefined
+   * removes the instance.
+   */
   stage(key: string, instance: CheckServiceNode | undefined, index: LogIndex = 0): void {
     const old = this.instances.get(key);
     const fresh = instance && this.#registration(instance, index);
@@ -84,7 +87,7 @@ export class ServiceHealthFeed {
     return [...this.instances.values(), ...[...this.#staged.values()].flatMap(({ fresh }) => fresh ?? [])];
   }
 
-  /** Makes all staged changes one update. */
+  /** Publishes all staged changes as one update. */
   publish(index: LogIndex): void {
     const isFirst = this.latest.index === 0;
     if (this.#staged.size === 0 && !isFirst) return;
@@ -121,7 +124,7 @@ export function highestIndexOf(changes: readonly InstanceChange[], min: LogIndex
   return changes.reduce((latest, { index }) => Math.max(latest, index), min);
 }
 
-/** To Consul's agents, a name in another case is another instance. */
+/** Consul's agents treat a name that differs only in case as a different instance. */
 function hasSameNames(old: InstanceChange, fresh: InstanceChange | undefined): boolean {
   return fresh?.node === old.node && fresh.id === old.id && fresh.service === old.service;
 }

@@ -37,7 +37,7 @@ export interface SubscribeOptions extends Omit<SubscriptionsOptions, "encoding">
     fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
     meta(index: LogIndex): ReadMeta;
   };
-  /** The store behind the enforcement of ACLs. */
+  /** The underlying store, without ACL enforcement. */
   readonly aclStore: Pick<StoreApi, "readShared">;
 }
 
@@ -58,8 +58,8 @@ class SubscribeHandlers {
   readonly #options: SubscribeOptions;
   readonly #subscriptions: Subscriptions;
   /**
-   * The subscriptions of tokens that may not read everything, by subject and permissions. Each can
-   * tell the index of its instances without looking at those that have not changed.
+   * The subscriptions of tokens that may not read everything, keyed by subject and permissions.
+   * Each can report the index of its instances without reading the unchanged ones.
    */
   readonly #restricted = new Map<string, Set<() => Promise<ReadMeta | undefined>>>();
 
@@ -106,7 +106,7 @@ class SubscribeHandlers {
     // A server that has just started must not say that a service is empty.
     await store.fresh("stale", cancel);
     const caller = await acl.resolve(token, cancel);
-    // The client then asks without a view, and gets the empty list or the denial of that query.
+    // The client then falls back to a plain query, which returns an empty list or a denial.
     if (!caller.authorizer.allows("service", "read", subject.service)) return "hidden";
     const permissions = permissionsOf(caller, subject);
     let hasEnded = false;
@@ -127,7 +127,7 @@ class SubscribeHandlers {
         // The feed's index counts hidden instances, and misses changes that touched none.
         const meta = await this.#metaOf(subject, permissions, { token, cancel });
         progress = sinceSnapshot;
-        // All views with these permissions must have the index that Health.ServiceIndex tells.
+        // All views with these permissions must have the index that Health.ServiceIndex returns.
         const known = ((await this.#subscribedMeta(key)) ?? meta).index;
         const first = sinceSnapshot.isCurrent() ? known : Math.min(index, known);
         ownMeta = async () => {
@@ -142,7 +142,7 @@ class SubscribeHandlers {
         // The last change of an update may be hidden, and its index would reveal it.
         const index = permissions === readAllPermissionsKey ? update.index : highestIndexOf(changes);
         for (const { batch, isLast } of batchesOf(changes, replyBytes)) yield send(batch, isLast ? index : 0);
-        // The index stays, so that a hidden change wakes no watcher.
+        // The index does not change, so that a hidden change does not wake any watcher.
         if (isFiltered() !== sent.isFiltered) yield send([], sent.index);
       },
     });

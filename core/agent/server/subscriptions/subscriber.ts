@@ -6,22 +6,25 @@ import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { highestIndexOf, type InstanceChange, type ServiceHealthFeed, serviceInstanceKey, type Update } from "./feed.ts";
 
-/** A client may be behind by so many bytes, besides the next update. All subscribers share them. */
+/**
+ * How many bytes a client may lag behind, not counting the next update. All subscribers share this
+ * backlog.
+ */
 export const backlogBytesMax: number = 8 * 1024 * 1024;
 /** The instances of a snapshot are written together, up to this size. */
 const writeBytes = 16_384;
 
 /** Writes the events of one subscription in its protocol. */
 export interface EventWriter {
-  /** Aborted when the client has gone. */
+  /** Aborted when the client has disconnected. */
   readonly cancel: Cancel;
   /** Writes a part of the snapshot. */
   instances(instances: readonly InstanceChange[], index: LogIndex): Promise<void>;
   /** Writes the last part of the snapshot, which may be empty, and its end. */
   endOfSnapshot(instances: readonly InstanceChange[], index: LogIndex, progress: ProgressSinceSnapshot): Promise<void>;
   /**
-   * Yields after it has begun each write. `changes` is the same array for all subscribers who see
-   * the whole update. `before` is the index of the update before.
+   * Yields after starting each write. `changes` is the same array for all subscribers that see the
+   * whole update. `before` is the index of the previous update.
    */
   update(
     changes: readonly InstanceChange[],
@@ -62,7 +65,7 @@ export class Subscriber {
   readonly #writer: EventWriter;
   readonly #feed: ServiceHealthFeed;
   readonly #options: SubscriberOptions;
-  /** Aborted with an `CloseReason`, or with an error. */
+  /** Aborted with a `CloseReason`, or with an error. */
   readonly #ended = new CancelSource();
   /** The last update that the client has, or is being sent. */
   #position: Update;
@@ -79,7 +82,7 @@ export class Subscriber {
     this.#position = feed.latest;
   }
 
-  /** Resolves with the reason for its end, or rejects with the error of the feed. */
+  /** Resolves with the reason why the subscription was closed, or rejects with the feed's error. */
   async run(): Promise<CloseReason> {
     const feed = this.#feed;
     feed.subscribers.add(this.#notify);
@@ -96,7 +99,7 @@ export class Subscriber {
       if (reason instanceof Error) throw reason;
       return reason as CloseReason;
     } finally {
-      // The stream may stay open, and this subscriber's position would keep all later updates.
+      // The stream may stay open, and this subscriber's position would retain all later updates.
       cancel.removeEventListener("abort", onCancel);
       feed.subscribers.delete(this.#notify);
       if (feed.subscribers.size === 0) feed.ended.abort("cancelled");
@@ -116,8 +119,8 @@ export class Subscriber {
   };
 
   /**
-   * Goes through the instances while they change, so a slow client holds no copy of them. The
-   * updates of that time follow before the end, at which the client applies everything at once.
+   * Iterates over the live instances, so that no copy is held for a slow client. Updates that occur
+   * meanwhile are sent before the end of the snapshot, where the client applies everything at once.
    */
   async #sendSnapshot(): Promise<void> {
     const { turns } = this.#options;
@@ -144,7 +147,7 @@ export class Subscriber {
 
   #progress(): ProgressSinceSnapshot {
     const feed = this.#feed;
-    // The update itself would keep all later ones in memory.
+    // A reference to the update itself would keep all later updates in memory.
     const { offset } = this.#position;
     return {
       isCurrent: () => feed.latest.offset === offset && !feed.isBehind,
@@ -194,7 +197,7 @@ export class Subscriber {
       await this.#sent(write);
   }
 
-  /** Waits for the next update. Throws the reason for which the subscription has ended. */
+  /** Waits for the next update. Throws the close reason if the subscription is closed. */
   async #next(): Promise<Update> {
     const { turns } = this.#options;
     while (this.#position.next === undefined && !this.#ended.aborted)

@@ -56,7 +56,8 @@ export class Subscriptions {
 
   /**
    * Writes all instances that `fill` puts into a feed, and their changes. Subscribers with the same
-   * `origin` share the feed. `fill` runs until the feed ends, and its error ends them all.
+   * `origin` share the feed. `fill` runs until the feed is closed. If it fails, all subscriptions
+   * of the feed fail.
    */
   serveFrom(
     subject: SubscriptionKey,
@@ -71,7 +72,7 @@ export class Subscriptions {
     return new Subscriber(writer, feed, { turns, sees: () => true }).run();
   }
 
-  /** Finds a feed, or starts one. It ends with its last subscriber. */
+  /** Finds or starts a feed. The feed is closed when its last subscriber leaves. */
   #feed(
     { service, isMesh }: SubscriptionKey,
     origin: readonly string[],
