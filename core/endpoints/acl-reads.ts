@@ -67,8 +67,8 @@ export function requireAtMostOneTokenFilter(query: QueryOf<"aclTokens">): QueryO
 export type BatchReadableAclTable = "tokens" | "policies" | "roles";
 
 /**
- * Reads whole records; in the lists of Consul's servers, rules and secrets are missing. Leaves out
- * unknown IDs.
+ * Reads complete records, because the lists of Consul's servers omit rules and secrets. Unknown IDs
+ * are skipped.
  */
 export function aclBatchReadCall<Table extends BatchReadableAclTable>(
   table: Table,

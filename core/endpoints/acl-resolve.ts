@@ -14,7 +14,7 @@ import { optionalStructField } from "./wire/values.ts";
 type LinkedTable = "policies" | "roles";
 type CallServer = <Reply>(call: Call<Reply>, options: Pick<ReadOptions, "token" | "consistency">) => Promise<Reply>;
 
-/** A fetch begins again if the token lost a link between two of its calls. */
+/** A fetch restarts if the token lost a link to a role or policy between two of its calls. */
 const attemptsMax = 3;
 
 /**

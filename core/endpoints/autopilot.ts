@@ -30,7 +30,7 @@ export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandle
         const compares = args.flag("CAS");
         const { createIndex: _created, modifyIndex, ...settings } = config;
         const took = await autopilot.configure(settings, compares ? { ...where, index: modifyIndex } : where);
-        // Consul answers false unless the caller asked for a comparison.
+        // Consul returns false unless the caller requested check-and-set.
         return compares && took;
       },
     ],

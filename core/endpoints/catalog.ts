@@ -79,7 +79,7 @@ export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): re
   ];
 }
 
-/** Asks for all datacenters, nearest first. */
+/** Requests all datacenters, nearest first. */
 export const datacentersCall: Call<readonly string[]> = readCall("Catalog.ListDatacenters", {}, decodeTextList);
 
 // ---- Nodes
@@ -211,7 +211,7 @@ export const serviceInstances: ReadMethod<"serviceInstances"> = {
 
 /**
  * Reads the instances at an IP address. It is the method above with `ServiceAddress` set. The
- * answer has no nodes, because no method of Consul finds nodes by address.
+ * response has no nodes, because no method of Consul finds nodes by address.
  */
 export const instancesByAddress: ReadMethod<"byAddress"> = {
   method: "Catalog.ServiceNodes",

@@ -41,7 +41,7 @@ import {
 } from "./wire/config-entry.ts";
 import { type Struct, structsField } from "./wire/values.ts";
 
-/** The Connect plugin serves these. */
+/** Returns the handlers that the Connect plugin serves. */
 export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
   const took = async (command: Command, args: Fields, call: RpcCall): Promise<boolean> => {
     const result = await writeCommandForRpc(served, command, args, call);
@@ -51,8 +51,8 @@ export function meshHandlers(served: HandlerContext): readonly NamedHandler[] {
     ...readHandlers(served, entriesOfKind()),
     ["ConfigEntry.Apply", async (args, call) => took(decodePut(args), args, call)],
     ["ConfigEntry.Delete", async (args, call) => ({ Deleted: await took(decodeDelete(args), args, call) })],
-    // Consul's agents ask these for transparent proxies and mesh gateways, and wait for the
-    // answers.
+    // Consul's agents call these for transparent proxies and mesh gateways, and wait for the
+    // replies.
     ...readHandlers(
       served,
       ...["IntentionUpstreams", "IntentionUpstreamsDestination", "PeeredUpstreams"].map((name) =>
@@ -94,7 +94,10 @@ export function putEntryCall({ entry, index }: ConnectCommandOf<"configEntryPut"
   return entryCall("ConfigEntry.Apply", "upsert", entry, index);
 }
 
-/** Consul 1.8 would ignore a condition and delete. So a read comes first that it refuses. */
+/**
+ * Consul 1.8 would ignore the condition and delete the entry. A conditional delete is therefore
+ * preceded by a read that Consul 1.8 rejects.
+ */
 export function deleteEntryCalls({
   entryKind,
   name,
@@ -167,7 +170,7 @@ export const configEntries: ReadMethod<"configEntries"> = {
   },
 };
 
-/** Consul 1.8 knows these kinds, and fails at any other. */
+/** The kinds that Consul 1.8 knows. It fails on any other kind. */
 const legacyKinds = entryKinds.filter((kind) => !["mesh", "jwt-provider", "service-intentions"].includes(kind));
 
 /** Only Consul's agents call this method. */
@@ -208,7 +211,7 @@ function arrange({ entryKinds, filter = "" }: QueryOf<"configEntries">) {
   return (records: readonly ConfigEntryRecord[]) => records.filter(({ entry }) => matches?.(entry) !== false);
 }
 
-/** An entry of a kind that is left out has only its kind, so that replication can name that. */
+/** An entry of an unsupported kind keeps only its kind, so that replication can report it. */
 function decodeListed(item: Value): ConfigEntryRecord {
   const fields = new Fields(item);
   const Kind = fields.text("Kind");
@@ -216,7 +219,7 @@ function decodeListed(item: Value): ConfigEntryRecord {
   return { entry: { Kind, Name: "" } as ConfigEntry, createIndex: 0, modifyIndex: 0 };
 }
 
-/** Consul's agents read kinds that are left out, and go on if there are no such entries. */
+/** Consul's agents also read unsupported kinds, and continue if there are no such entries. */
 function requestedKind(fields: Fields): string {
   const kind = fields.text("Kind");
   return unsupportedEntryKinds.includes(kind) ? kind : requireEntryKind(kind);

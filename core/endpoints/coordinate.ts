@@ -1,4 +1,6 @@
-/** Coordinate.…: the round-trip times between nodes and between datacenters, as places on a map. */
+/**
+ * Coordinate.…: network coordinates, which model round-trip times between nodes and datacenters.
+ */
 import type { ClusterApi, DatacenterCoordinates } from "../api/cluster.ts";
 import type { WriteOptions } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
@@ -89,7 +91,7 @@ export function decodeCoordinateUpdate(fields: Fields): CoordinateEntry {
 
 // ---- Coordinate.ListDatacenters
 
-/** Asks for the servers of each datacenter and their coordinates. */
+/** Requests the servers of each datacenter and their coordinates. */
 export const datacenterCoordinatesCall: Call<readonly DatacenterCoordinates[]> = readCall(
   "Coordinate.ListDatacenters",
   {},

@@ -1,6 +1,6 @@
 /**
- * Consul's service Intention. A request of Consul 1.8 lacks the fields `Exact` and `Legacy`, and
- * gets the intentions as that version can obey them.
+ * Consul's service Intention. A request from Consul 1.8 lacks the fields `Exact` and `Legacy`, and
+ * receives the intentions in a form that this version can enforce.
  */
 import {
   checkSourceType,
@@ -62,7 +62,7 @@ const intentions: ReadMethod<"intentions"> = {
   decode: (fields) => ({ kind: "intentions", ...decodeFilter(fields), isLegacy: !fields.map.has("Legacy") }),
   pack: (fields, meta) => ({ ...meta, ...fields, DataOrigin: "config" }),
   ...listResultCodec<IntentionRecord>("Intentions", encodeIntention, decodeIntention),
-  // A real agent would show nil as null.
+  // A Consul agent would show nil as null.
   encodeResult: (found) => ({ Intentions: found.map(encodeIntention) }),
 };
 
@@ -128,7 +128,7 @@ export function intentionHandlers(served: HandlerContext): readonly NamedHandler
   ];
 }
 
-/** The Connect plugin serves this. */
+/** Returns the handler that the Connect plugin serves. */
 export function intentionApplyHandler(served: HandlerContext & IdAndTimeSource): NamedHandler {
   return ["Intention.Apply", (args, call) => apply(served, args, call)];
 }

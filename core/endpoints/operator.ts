@@ -45,19 +45,19 @@ export function operatorHandlers(cluster: ClusterApi): readonly NamedHandler[] {
 }
 
 /**
- * Asks the leader to let another server lead. "" lets the leader choose. Consul has this only in
- * gRPC (plugins/grpc). Servers pass the request on with this method, also to other datacenters.
+ * Requests a leadership transfer. With "", the leader chooses its successor. Consul has this only
+ * in gRPC (plugins/grpc). Servers forward the request with this method, also to other datacenters.
  */
 export function transferLeaderCall(id: NodeId | undefined): Call<void> {
   return writeCall("Operator.TransferLeader", { ID: id ?? "" }, () => undefined);
 }
 
-/** Asks for the current Raft configuration. */
+/** Requests the current Raft configuration. */
 export const raftServersCall: Call<readonly RaftPeer[]> = readCall("Operator.RaftGetConfiguration", {}, (reply) =>
   structsField(new Fields(reply), "Servers").map(decodePeer),
 );
 
-/** Asks for a server to be removed from the Raft configuration. */
+/** Requests the removal of a server from the Raft configuration. */
 export function removeServerCall(id: NodeId): Call<void> {
   return writeCall("Operator.RaftRemovePeerByID", { Address: "", ID: id }, () => undefined);
 }

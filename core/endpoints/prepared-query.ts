@@ -1,4 +1,4 @@
-/** PreparedQuery.…: keeping and explaining queries. A plugin executes them. */
+/** PreparedQuery.…: storing and explaining queries. A plugin executes them. */
 import { auditCommand } from "../api/audit.ts";
 import { applyPreparedQuery, preparedQueryLookup, requirePreparedQuery } from "../api/prepared-queries.ts";
 import type { StoreApi } from "../api/store.ts";
@@ -69,7 +69,7 @@ export function preparedQueryApplyCall(
   return writeCall("PreparedQuery.Apply", args, (reply) => ({ kind: "stored", id: textOf(reply, "ID") }));
 }
 
-/** Consul 1.8 ignores `Targets`, so they also travel as `Datacenters`, which mean the same. */
+/** Consul 1.8 ignores `Targets`, so they are also sent as the equivalent `Datacenters`. */
 export function encodeQuery(query: PreparedQuery): Struct {
   return preparedQueryToJson(withDatacenters(query, failoverDatacenters(query.service.Failover)));
 }

@@ -133,7 +133,8 @@ async function renew({ store }: SessionHandlerContext, args: Fields, call: RpcCa
   const where = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
   const id = decodeId(args);
   const { result, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });
-  // Also asked for a session that was not found: it may be hidden, and the answer a denial.
+  // Also called if the session was not found, because ACLs may hide it, and the response must then
+  // be a denial.
   const renewed = (await store.renewSession(id, where)) && result !== undefined;
   // Consul leaves the other fields of the meta empty here.
   const said = encodeQueryMeta({ index: renewed ? meta.index : 0, knownLeader: false, lastContact: 0 });

@@ -1,6 +1,4 @@
-/**
- * Status.…: questions about the servers themselves. Any server can answer them without a leader.
- */
+/** Status.…: requests about the servers themselves. Any server can answer them without a leader. */
 import type { ServerDisk } from "../api/autopilot.ts";
 import type { ClusterApi } from "../api/cluster.ts";
 import { Fields, textOf } from "../codec/fields.ts";
@@ -28,7 +26,10 @@ export interface RaftStats {
 export interface StatusHandlerContext {
   readonly cluster: ClusterApi;
   readonly raftStats: () => RaftStats;
-  /** Consul's agents move to any server that answers a ping, so one that is behind must refuse. */
+  /**
+   * Consul's agents switch to any server that answers a ping, so a server that is behind must
+   * return an error.
+   */
   readonly pingError?: () => Error | undefined;
 }
 
@@ -60,10 +61,10 @@ export function statusHandlers({ cluster, raftStats, pingError }: StatusHandlerC
   ];
 }
 
-/** Asks for the leader's "ip:port". The answer is "" if the server knows no leader. */
+/** Requests the leader's "ip:port". The result is "" if the server knows no leader. */
 export const leaderCall: Call<string> = readCall("Status.Leader", {}, (reply) => textOf(reply, "leader"));
 
-/** Asks for the addresses of the servers. */
+/** Requests the addresses of the servers. */
 export const peersCall: Call<readonly string[]> = readCall("Status.Peers", {}, decodeTextList);
 
 export const raftStatsCall: Call<RaftStats> = readCall("Status.RaftStats", {}, (reply) => {

@@ -26,7 +26,10 @@ export const readAllPermissionsKey = "*";
 /** The subject of a subscription. */
 export interface SubscriptionKey {
   readonly service: string;
-  /** Its proxies, native instances and terminating gateways, in place of its own instances. */
+  /**
+   * Selects the service's proxies, native instances and terminating gateways instead of its own
+   * instances.
+   */
   readonly isMesh: boolean;
 }
 
@@ -36,7 +39,7 @@ export interface ServiceInstanceIdentity {
   readonly service: string;
 }
 
-/** The reason why a subscription has ended. With "hidden", the token may not read the service. */
+/** Why a subscription was closed. "hidden" means that the token may not read the service. */
 export type CloseReason = "cancelled" | "replaced" | "permissions-changed" | "too-slow" | "no-leader" | "hidden";
 
 /** The registration or the removal of an instance. */
@@ -76,7 +79,7 @@ export function decodeSubscriptionKey(args: Fields): SubscriptionKey {
   return { service: args.text("ServiceName"), isMesh: args.flag("Connect") };
 }
 
-/** The instance is a string of bytes in its event, so a client can put off decoding it. */
+/** The instance is a byte string within its event, so a client can defer decoding it. */
 export function encodeRegistration(instance: CheckServiceNode): Bytes {
   return encode({ ID: instance.service.id, Instance: encode(encodeCheckServiceNode(instance)), Node: instance.node.node });
 }
@@ -107,7 +110,7 @@ export function encodeCloseReason(closeReason: CloseReason): Struct {
   return { Ending: closeReason };
 }
 
-/** An ending that this release does not know is returned as it is. Throws `Malformed`. */
+/** A close reason that this release does not know is returned unchanged. Throws `Malformed`. */
 export function decodeEvents(reply: Value): SubscriptionEvents | CloseReason {
   const fields = new Fields(reply);
   if (fields.has("Ending")) return fields.text("Ending") as CloseReason;
@@ -127,7 +130,7 @@ export function encodeServiceIndex({ meta, permissions }: ServiceIndexReply): St
   return { ...encodeQueryMeta(meta), Permissions: permissions };
 }
 
-/** Asks for the index that a view must have to be current, and for the state of the leader. */
+/** Requests the index that a view must have to be current, and the state of the leader. */
 export function serviceIndexCall(subject: SubscriptionKey): Call<ServiceIndexReply> {
   return readCall(serviceIndexMethod, encodeSubscriptionKey(subject), (reply) => {
     const fields = new Fields(reply);

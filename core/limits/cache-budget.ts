@@ -11,7 +11,7 @@ const reservedShare = 1 / 4;
 const running = new WeakMap<Memory, Set<CacheBudget>>();
 
 export class CacheBudget {
-  /** `evict` drops one entry, and returns false if none can go. */
+  /** `evict` drops one entry, and returns false if none can be evicted. */
   readonly caches: { readonly bytes: number; evict(isPinned?: () => boolean): boolean }[] = [];
   readonly bytesMax: number;
   /** The time of the last `readClock`, so that most hits need not read the clock. */
@@ -34,7 +34,7 @@ export class CacheBudget {
     return bytes;
   }
 
-  /** The most that entries which cannot be evicted should take. */
+  /** The memory limit for entries that cannot be evicted. */
   get pinnedBytesMax(): number {
     return this.bytesMax * (1 - reservedShare);
   }

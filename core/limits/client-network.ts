@@ -22,8 +22,8 @@ export function unmapIpv4(host: string): string {
 const ipv6GroupsCount = 8;
 
 /**
- * Names the networks of a peer's address, from the widest on. A site gets a /48 of IPv6, and a
- * machine can use a whole /64. `host` is written as a socket reports it.
+ * Returns the networks that contain a peer's address, widest first. A site gets a /48 of IPv6, and
+ * a machine can use a whole /64. `host` is written as a socket reports it.
  */
 export function networksOf(host: string): readonly string[] {
   if (isSecondaryLoopback(host)) return [loopbackNetwork];

@@ -29,17 +29,18 @@ const verifiedWeight = 4;
  */
 const largerPortFactor = 16;
 /**
- * If memory is refused before it is allocated, only the last input becomes garbage. Counting all of
- * it would let a short message that asks for much cause a whole garbage collection.
+ * If memory is refused before it is allocated, only the last input becomes garbage. Counting the
+ * whole amount would let a short message that announces a large size trigger a full garbage
+ * collection.
  */
 const refusedInputBytesMax = 256 * 1024;
 
 /** The memory of a queued buffer besides its content, which may be a single byte. */
 export const bufferOverheadBytes = 512;
-/** A runtime goes on reading from a paused socket until its own buffer is full. */
+/** A runtime keeps reading from a paused socket until its own buffer is full. */
 export const pausedSocketBytes = 131_072;
 
-/** The memory that one connection holds. All of it is given back when the connection ends. */
+/** The memory that one connection holds. All of it is released when the connection closes. */
 export interface ConnectionAccount {
   /**
    * Reserves memory if there is room. Returns false, and reserves nothing, if there is none.
@@ -53,15 +54,15 @@ export interface ConnectionAccount {
   charge(length: number): void;
   /** Releases memory that was taken or charged. */
   give(length: number): void;
-  /** Like `take`, but counts `bytes` once for all who hold them. `release` must follow. */
+  /** Like `take`, but counts `bytes` only once for all holders. Must be followed by `release`. */
   hold(bytes: Bytes): boolean;
   release(bytes: Bytes): void;
   /** Marks the peer as having presented a valid credential, for the rest of the connection. */
   verify(): void;
   readonly isVerified: boolean;
   /**
-   * Calls `listener` in a microtask after the connection has ended. Its memory then counts as free,
-   * so all work that holds some of it must end, even if it is not reading.
+   * Calls `listener` in a microtask after the connection has closed. Its memory then counts as
+   * free, so all work that holds some of it must stop, even if it is not reading.
    */
   onClose(listener: () => void): void;
 }
@@ -89,14 +90,17 @@ export function replaceCharge(account: ConnectionAccount, bytes: { readonly befo
 }
 
 export interface AccountOwner {
-  /** Names the listener. */
+  /** The name of the listener. */
   readonly port: string;
   readonly host: string;
   /** Must close the connection. Its account is closed already. */
   readonly evict: () => void;
-  /** The memory that the listener's settings allow one address, if they say anything about it. */
+  /** The memory that the listener's settings allow one address, if they specify any. */
   readonly configuredBytes?: number;
-  /** Called when memory is refused: for lack of it, or by the limit for an unverified address. */
+  /**
+   * Called when memory is refused, because the budget is full or an unverified address has reached
+   * its limit.
+   */
   readonly onRefused?: (limit: "memory" | "unverified") => void;
 }
 
@@ -139,7 +143,7 @@ export class Account implements ConnectionAccount {
   readonly #bytesMax: number;
   readonly #onDemand: DemandListener;
   readonly #owner: AccountOwner;
-  /** Undefined once it is closed. */
+  /** Undefined once the account is closed. */
   #usage: Usage | undefined;
   #closeListeners: (() => void)[] | undefined;
   #isVerified = false;
@@ -225,7 +229,7 @@ export class Account implements ConnectionAccount {
     const isFull = this.#root.bytes + length > this.#bytesMax;
     const isCapped = this.#exceedsUnverifiedLimit(length);
     const hasRoom = !isCapped && this.#evictFor(length);
-    // A closed connection is refused, too, but a peer that hangs up is no sign of a flood.
+    // A closed connection is refused, too, but a peer that disconnects is not a sign of a flood.
     const isOverShare = !hasRoom && this.#usage !== undefined;
     this.#onDemand(hasRoom || isAllocated ? length : Math.min(length, refusedInputBytesMax), isFull || isOverShare);
     if (isOverShare) this.#owner.onRefused?.(isCapped ? "unverified" : "memory");
@@ -259,7 +263,7 @@ export class Account implements ConnectionAccount {
       if (larger !== undefined) return larger;
     }
     for (const share of networksAndAddress) {
-      // Peers of about the same size would close each other's connections without end.
+      // Peers of about the same size would otherwise keep closing each other's connections.
       const larger = share.largerSibling(share.bytes + length);
       if (larger !== undefined) return larger;
     }

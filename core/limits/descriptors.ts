@@ -5,17 +5,23 @@
  * raise the limit of the process as far as they may.
  */
 export const descriptorsAssumed = 8192;
-/** Most descriptors that are kept back for the agent's own work. */
+/** The maximum number of descriptors that are reserved for the agent's own work. */
 const keptBackMax = 1024;
 
 export const descriptorsRemedy = "Raise the limit of open files (ulimit -n, or LimitNOFILE in systemd)";
 
-/** The connections of all clients together. A third of the descriptors is kept back, or 1,024. */
+/**
+ * Returns the connection limit for all clients together. A third of the descriptors is reserved, up
+ * to 1,024.
+ */
 export function connectionSlots(descriptors: number): number {
   return descriptors - Math.min(Math.ceil(descriptors / 3), keptBackMax);
 }
 
-/** The descriptors for so many connections of one client, which gets half of the slots. */
+/**
+ * Returns the descriptors needed to allow one client this many connections. One client gets half of
+ * the slots.
+ */
 export function descriptorsForClient(connections: number): number {
   const slots = 2 * connections;
   return slots + Math.min(connections, keptBackMax);

@@ -1,6 +1,8 @@
 interface Source<Item> {
   readonly items: Set<Item>;
-  /** The cost of its last item, in turns, that later rounds have not made up for. */
+  /**
+   * The remaining cost of the source's last item, in turns, that later rounds have not paid off.
+   */
   debt: number;
 }
 
@@ -12,7 +14,7 @@ interface Source<Item> {
  * a source with expensive items. The queue has no bound of its own: each user limits what it adds.
  */
 export class FairQueue<Item> {
-  /** The next one first. A source without items stays only to pay its debt. */
+  /** In serving order. A source without items stays only until it has paid its debt. */
   readonly #sources = new Map<string, Source<Item>>();
   #size = 0;
 
@@ -78,7 +80,7 @@ export class FairQueue<Item> {
   /** Advances the round to the first source that has an item and may be served. */
   #next(): { readonly name: string; readonly source: Source<Item>; readonly item: Item } | undefined {
     if (this.#size === 0) return undefined;
-    // The loop comes again to a source that it has moved to the end.
+    // The loop revisits a source that it has moved to the end.
     for (const [name, source] of this.#sources) {
       const isInDebt = source.debt > 1;
       if (!isInDebt) for (const item of source.items) return { name, source, item };

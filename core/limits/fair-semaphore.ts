@@ -25,7 +25,7 @@ export class FairSemaphore {
     return taken < this.#perClientMax() && taken < this.#slotsMax - this.#takenByAll;
   }
 
-  /** Takes a slot, unless the client has too many. If this returns true, `leave` must follow. */
+  /** Takes a slot, unless the client has too many. If this returns true, call `leave` later. */
   take(client: string): boolean {
     if (!this.hasRoom(client)) return false;
     this.forceTake(client);

@@ -1,4 +1,4 @@
-/** Lines for a disk or a reader that may be slower than those who write them. */
+/** Lines for a disk or a reader that may be slower than their producers. */
 export interface DequeuedLines {
   readonly lines: readonly string[];
   /**
@@ -9,8 +9,8 @@ export interface DequeuedLines {
 }
 
 /**
- * Lines that wait, up to a limit of characters. Further ones are dropped and counted. A line in
- * their place says how many are missing.
+ * A queue of lines, limited by their total number of characters. Further lines are dropped and
+ * counted, and replaced by one line that says how many are missing.
  */
 export class LineQueue {
   readonly #charactersMax: number;
@@ -20,7 +20,7 @@ export class LineQueue {
   #count = 0;
   #dropped = 0;
 
-  /** `missing` words the line about dropped ones. */
+  /** `missing` formats the line that reports dropped lines. */
   constructor(charactersMax: number, missing: (lines: number) => string) {
     this.#charactersMax = charactersMax;
     this.#missing = missing;
@@ -37,7 +37,7 @@ export class LineQueue {
     this.#count++;
   }
 
-  /** All lines so far, in order. Undefined if there are none. */
+  /** Removes and returns all queued lines, in order. Returns undefined if there are none. */
   take(): DequeuedLines | undefined {
     this.#logDropped();
     if (this.#lines.length === 0) return undefined;

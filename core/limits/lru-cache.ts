@@ -111,7 +111,7 @@ export class LruCache<Key extends string | number, Value> {
     return value;
   }
 
-  /** A key of Am goes to A1out, so that it need not earn its admission after each invalidation. */
+  /** A key in Am moves to A1out, so that it is readmitted directly after an invalidation. */
   delete(key: Key): void {
     const link = this.#links.get(key);
     if (link === undefined) return;
@@ -121,7 +121,7 @@ export class LruCache<Key extends string | number, Value> {
     if (key === this.#lastSet) this.#lastSet = undefined;
   }
 
-  /** In the order in which their keys were added. */
+  /** Returns the values in the order in which their keys were added. */
   values(): readonly Value[] {
     return Array.from(this.#links.values(), ({ value }) => value);
   }
@@ -131,8 +131,8 @@ export class LruCache<Key extends string | number, Value> {
   }
 
   /**
-   * Evicts one entry, and returns false if all are pinned. By default that is only the one that was
-   * set last, because its reader may come back for it.
+   * Evicts one entry, and returns false if all are pinned. By default only the most recently set
+   * entry is pinned, because its reader may come back for it.
    */
   evict(isPinned = (_: Value, key: Key): boolean => key === this.#lastSet): boolean {
     const oldestUnpinned = (oldest: Link<Key, Value> | undefined): Link<Key, Value> | undefined => {

@@ -17,9 +17,9 @@ import type { MemorySizes } from "../ports/memory.ts";
 const noHeapLimit = Number.POSITIVE_INFINITY;
 
 const shares = {
-  /** A leader refuses growth at 85 % of this. The rest is for measurements that come late. */
+  /** A leader rejects growth at 85 % of this share. The rest allows for delayed measurements. */
   data: { total: 1 / 3, heap: 0.7 },
-  /** For the history of keys, and again for the change log. */
+  /** The history of keys and the change log each get this share. */
   history: { total: 1 / 48, heap: 0.05 },
   /** Half for the entries after the last snapshot, and half for those before it. */
   raftLog: { total: 1 / 9, heap: 1 / 4 },
@@ -34,7 +34,7 @@ const shares = {
   garbage: { total: 1 / 8, heap: noHeapLimit },
 } as const satisfies Record<string, MemorySizes>;
 
-/** V8 gives up before its heap is full, and the code of the runtime needs memory, too. */
+/** V8 aborts before its heap is completely full, and the runtime's code needs memory, too. */
 const processShare: MemorySizes = { total: 0.75, heap: 0.9 };
 
 export type MemoryPart = keyof typeof shares;
@@ -52,7 +52,7 @@ export function memoryShareBytes(part: MemoryPart, limits: MemorySizes = unlimit
   return Math.min(heap, total);
 }
 
-/** The live memory of the whole process at which work that borrows memory is ended. */
+/** The live memory of the whole process at which work that borrows memory is aborted. */
 export function processBytesMax(limits: MemorySizes): MemorySizes {
   return scale(limits, processShare);
 }

@@ -11,12 +11,12 @@ import type { TimeBudgetCharge } from "./unauthenticated.ts";
 
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;
-/** The most that was measured: a chain of RSA keys with huge exponents, on Node. */
+/** The highest measured cost: a chain of RSA keys with huge exponents, on Node. */
 const costPerByte: Millis = 0.006;
 
 /**
- * Runs `handshake` on a stream that reads within the budget until the handshake has ended. Further
- * bytes than `handshakeBytesMax` are held back until then, so a longer handshake times out.
+ * Runs `handshake` on a stream that reads within the budget until the handshake is complete. Bytes
+ * beyond `handshakeBytesMax` are held back until then, so a longer handshake times out.
  */
 export async function meteredHandshake<Result>(
   stream: ByteStream,

@@ -9,7 +9,7 @@ const warningInterval: Millis = 1000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Logs the refusals of a limiter, so that an operator sees the first one and a flood adds few. */
+/** Logs a limiter's rejections. An operator sees the first one, and a flood adds few lines. */
 export class RefusalLog {
   readonly #clock: Pick<Clock, "monotonic">;
   readonly #logger: Pick<Logger, "log">;

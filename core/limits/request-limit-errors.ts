@@ -19,7 +19,7 @@ export function isRetryLaterError(error: unknown): boolean {
   return isRateLimited(error, retryLaterMessage);
 }
 
-/** The server logs these at a limited rate. A further line for each request would undo that. */
+/** The server logs these errors at a limited rate, so callers should not log each one again. */
 export function isRequestLimitError(error: unknown): boolean {
   return isRetryElsewhereError(error) || isRetryLaterError(error);
 }
@@ -29,7 +29,7 @@ function isRateLimited(error: unknown, message: string): boolean {
   return error instanceof AgentError && error.code === "rate-limited" && error.message.endsWith(message);
 }
 
-/** The pauses between attempts after such an error. As in Consul, they allow about five. */
+/** The backoff after such an error. As in Consul, it allows about five attempts. */
 export function requestLimitBackoff(holdTimeout: Millis): BackoffRange {
   return { min: holdTimeout / 16, max: holdTimeout };
 }

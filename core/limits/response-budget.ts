@@ -38,9 +38,9 @@ export interface ResponseBudgetOptions {
   readonly logger: Pick<Logger, "log">;
   readonly warnings?: WarningSink | undefined;
   readonly part: "responses" | "forwardedResponses";
-  /** Without them, no call waits. */
+  /** Without limits, no call ever waits. */
   readonly limits: MemorySizes | undefined;
-  /** Hears of memory that is about to become garbage. */
+  /** Called with the size of memory that is about to become garbage. */
   readonly onGarbage?: ((length: number) => void) | undefined;
 }
 
@@ -133,7 +133,7 @@ export class ResponseBudget {
     }
   }
 
-  /** Ends the count of a response. May be called more than once. */
+  /** Stops counting a response against the budget. May be called more than once. */
   release(response: ArrivingResponse): void {
     const { method, received } = response;
     response.received = 0;
@@ -145,7 +145,7 @@ export class ResponseBudget {
     this.#admitWaiting();
   }
 
-  /** A smaller response may pass a larger one, whose turn comes when it is the oldest. */
+  /** A smaller response may overtake a larger one, which is admitted once it is the oldest. */
   #admitWaiting(): void {
     for (const [{ method }, claim] of this.#claims) {
       const { waiting } = claim;

@@ -1,6 +1,6 @@
 /**
- * Counts the steps of some work while it is done, and ends it with an error when its budget is
- * spent. The limits are in work-limits.ts.
+ * Counts the steps of some work as it runs, and aborts it with an error when its budget is spent.
+ * The limits are in work-limits.ts.
  */
 import { type AgentError, badRequest, rejected } from "../types/errors.ts";
 import { eventFilterLimits, multiTurnFilterLimits, type StepLimits, singleTurnFilterLimits } from "./work-limits.ts";
@@ -9,10 +9,10 @@ export class StepBudget {
   readonly #stepsAtOnce: number;
   readonly #refuse: () => Error;
   #left: number;
-  /** Nothing below this may be spent before the next part begins. */
+  /** The remaining budget may not fall below this value until the next part begins. */
   #floor: number;
 
-  /** `refuse` makes the error that is thrown when the budget is spent. */
+  /** `refuse` creates the error that is thrown when the budget is spent. */
   constructor(limits: StepLimits, refuse: () => Error) {
     this.#left = limits.steps;
     this.#stepsAtOnce = limits.stepsAtOnce;
@@ -20,7 +20,7 @@ export class StepBudget {
     this.#floor = Math.max(0, limits.steps - limits.stepsAtOnce);
   }
 
-  /** Begins a part of the work that nothing interrupts, such as a row. */
+  /** Begins an uninterruptible part of the work, such as one row. */
   begin(): void {
     this.#floor = Math.max(0, this.#left - this.#stepsAtOnce);
   }
@@ -31,7 +31,7 @@ export class StepBudget {
   }
 }
 
-/** The engine's own search compares about as many characters at once. */
+/** The engine's native search compares about this many characters per step. */
 const searchedPerStep = 8;
 /** For a longer text, the search may compare most of it again at each position. */
 const linearSearchLengthMax = 256;
@@ -43,12 +43,12 @@ export function searchSteps(within: string | readonly string[], sought: string):
   return (steps * sought.length) / searchedPerStep;
 }
 
-/** Throws `bad-request` when it is spent. */
+/** Returns a budget that throws `bad-request` when it is spent. */
 export function filterBudget(isInTurns: boolean): StepBudget {
   return new StepBudget(isInTurns ? multiTurnFilterLimits : singleTurnFilterLimits, filterTooCostly);
 }
 
-/** Throws `rejected` when it is spent. */
+/** Returns a budget that throws `rejected` when it is spent. */
 export function userEventFilterBudget(): StepBudget {
   return new StepBudget(eventFilterLimits, () => rejected("the event filter's regular expressions take too long"));
 }

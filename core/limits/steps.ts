@@ -4,14 +4,14 @@
  */
 export type Steps<Result> = Generator<undefined, Result, undefined>;
 
-/** Does the work without a pause. */
+/** Runs the steps to completion without pausing. */
 export function finish<Result>(steps: Steps<Result>): Result {
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   return step.value;
 }
 
-/** Rows that are looked at between two pauses, where each takes a microsecond or so. */
+/** The number of rows processed between two pauses, if each takes about a microsecond. */
 export const rowsBetweenPauses = 256;
 
 /** Calls `visit` for each item, where one call takes a microsecond or so. */
@@ -33,7 +33,7 @@ export function* filterInSteps<Item>(items: readonly Item[], matches: (item: Ite
   return found;
 }
 
-/** Keeps the items of a long answer, in which undefined asks for a pause. */
+/** Collects the items of a long result. An undefined item requests a pause. */
 export function* collectInSteps<Item>(items: Iterable<Item | undefined>): Steps<Item[]> {
   const all: Item[] = [];
   for (const item of items) if (item === undefined || all.push(item) % rowsBetweenPauses === 0) yield;

@@ -51,7 +51,7 @@ export async function inTurns<Result>(clock: Clock, steps: Steps<Result>, betwee
   return step.value;
 }
 
-/** A consumer decodes or compresses so many bytes in about a turn. */
+/** A consumer decodes or compresses this many bytes in about one turn. */
 const pieceBytesMax = 64 * 1024;
 
 /**
@@ -69,9 +69,9 @@ export async function* piecesInTurns(clock: Clock, content: Iterable<Bytes> | As
 }
 
 /**
- * Turns that many share, such as the connections of a port. When a turn is over, those that have
- * more to do wait. Their sources, such as IP addresses, take turns, and those of one source go on
- * in the order in which they came.
+ * Turns that are shared by many tasks, such as the connections of a port. When a turn is over,
+ * tasks with more work wait. Their sources, such as IP addresses, are served round robin, and the
+ * tasks of one source resume in arrival order.
  */
 export class SharedTurns {
   readonly #clock: Clock;
@@ -96,7 +96,7 @@ export class SharedTurns {
     });
   }
 
-  /** The same turns, for work that does not know its source. */
+  /** Returns these turns bound to `source`, for work that does not know its own source. */
   of(source: string): Pick<Turns, "over" | "next"> {
     const shared = this;
     return {
@@ -126,14 +126,14 @@ export class SharedTurns {
 }
 
 /**
- * Work that is done in the order in which it comes: at once as long as that takes no longer than a
- * turn, and then in further turns.
+ * Runs work in arrival order: immediately while that takes no longer than a turn, and then in
+ * further turns.
  */
 export class SerialQueue {
   readonly #clock: Clock;
   readonly #waitingMax: number;
   readonly #waiting: Steps<void>[] = [];
-  /** Shared by all that comes before other work had its turn. */
+  /** Shared by all work that arrives before the event loop runs again. */
   #turn: Turns | undefined;
 
   constructor(clock: Clock, waitingMax: number) {
@@ -141,7 +141,7 @@ export class SerialQueue {
     this.#waitingMax = waitingMax;
   }
 
-  /** `steps` must not throw. False when too much is waiting already; the work is not done then. */
+  /** `steps` must not throw. Returns false, and drops the work, if the queue is full. */
   add(steps: Steps<void>): boolean {
     if (this.#waiting.length >= this.#waitingMax) return false;
     this.#waiting.push(steps);
@@ -149,7 +149,9 @@ export class SerialQueue {
     return true;
   }
 
-  /** Like `add`, for steps that have a result or may throw. Undefined when too much is waiting. */
+  /**
+   * Like `add`, for steps that have a result or may throw. Returns undefined if the queue is full.
+   */
   run<Result>(steps: Steps<Result>): Promise<Result> | undefined {
     if (this.#waiting.length >= this.#waitingMax) return undefined;
     return new Promise((resolve, reject) => {

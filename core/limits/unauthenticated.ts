@@ -19,24 +19,24 @@ import type { RefusalLog } from "./refusal-log.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const unauthenticatedCpuShare = 0.2;
-/** The share at a listener that asks for no certificate, where every client is unauthenticated. */
+/** The share at a listener that requires no certificate, where every client is unauthenticated. */
 export const publicListenerCpuShare = 0.4;
 /** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
 export const handshakeCost: Millis = 2;
 
-/** A budget that is not used saves up for this long. */
+/** An unused budget accumulates for this long. */
 const savedFor: Millis = 2000;
 /** Callers give up on a handshake after five seconds. */
 const waitMax: Millis = 4000;
 const waitingMax = 8192;
 const refusalMessage =
   "Refusing handshakes, logins or certificate requests, because callers without a credential have used up their share of the CPU time. No setting raises this limit";
-/** Beyond this, the sources whose last proof is oldest are forgotten. */
+/** Beyond this limit, the sources that authenticated least recently are forgotten. */
 const provenMax = 16_384;
 /** The unauthenticated callers of one listener get at most this share of the file descriptors. */
 const descriptorShare = 1 / 8;
 
-/** The connections of unauthenticated callers at one listener, for so many file descriptors. */
+/** Returns one listener's limit of unauthenticated connections, given the descriptor limit. */
 export function unauthenticatedSlotsOf(descriptors: number = descriptorsAssumed): number {
   return Math.ceil(descriptors * descriptorShare);
 }
@@ -55,8 +55,8 @@ export class UnauthenticatedSlots {
   }
 
   /**
-   * Takes a slot. `onEvicted` is called if a later one needs it. The result gives the slot back,
-   * and may be called more than once.
+   * Takes a slot. `onEvicted` is called if a later caller needs the slot. The returned function
+   * releases the slot, and may be called more than once.
    */
   take(source: string, onEvicted: () => void): () => void {
     if (this.#taken >= this.#slotsMax) this.evict();
@@ -102,7 +102,7 @@ export interface TimeBudgetCharge {
   add(time: Millis): Promise<void>;
   /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
   measure<Result>(part: () => Promise<Result>): Promise<Result>;
-  /** Gives the time back, because the caller has authenticated. */
+  /** Refunds the time, because the caller has authenticated. */
   refund(): void;
 }
 

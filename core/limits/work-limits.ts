@@ -69,7 +69,7 @@ export const smallObjectFieldsMax = 64;
  */
 export const freeFormDepthMax = 16;
 
-// ---- Filters. A step is as much as comparing a character: about five nanoseconds.
+// ---- Filters. One step is the cost of comparing a character: about five nanoseconds.
 
 export interface StepLimits {
   readonly steps: number;
@@ -79,7 +79,7 @@ export interface StepLimits {
 
 /** About ten milliseconds, for compiling a filter and for each row. */
 const stepsAtOnce = 2_000_000;
-/** About a second, in turns. */
+/** About a second of work, split into turns. */
 export const multiTurnFilterLimits: StepLimits = { steps: 200_000_000, stepsAtOnce };
 /** The limits for filtering a small result, which is evaluated in a single turn. */
 export const singleTurnFilterLimits: StepLimits = { steps: 8_000_000, stepsAtOnce };
@@ -118,7 +118,10 @@ export const queryTemplateLimits: StepLimits = { steps: stepsAtOnce, stepsAtOnce
 export const policyCharactersMax = 256 * 1024;
 /** In JSON, a list of blocks shares one name. This counts the name once for each block. */
 export const repeatedBlockNamesLengthMax = 2 * 1024 * 1024;
-/** All policies and identities of a token and its roles. About a second, in turns. */
+/**
+ * The limit for all policies and identities of a token and its roles. Compiling that much takes
+ * about a second, split into turns.
+ */
 export const tokenRulesCharactersMax = 4 * 1024 * 1024;
 /** An identity or a templated policy counts as a text of this length. */
 export const aclIdentityCharacterCost = 256;
@@ -146,9 +149,9 @@ export const checkKeyNamesTotalLengthMax = 1024 * 1024;
 /** The intentions of one destination, which one entry replaces. */
 export const intentionsPerDestinationMax = 1000;
 export const intentionsBytesMax = 512 * 1024;
-/** Locks of a session that are released with one entry. */
+/** The most locks of a session that one log entry releases. */
 export const lockReleasesPerLogEntryMax = 500;
-/** Rows that are deleted with one entry, where a node or check has many. */
+/** The most rows that one log entry deletes, if a node or check has many. */
 export const rowDeletesPerLogEntryMax = 100;
 /** Deleted trees whose keys are remembered one by one. A larger tree is a single change. */
 export const itemizedTreeDeleteMax: KvTreeLimits = { rows: 1000, bytes: 2 * 1024 * 1024 };

@@ -3,7 +3,7 @@ import { agentTokenInvalid, catalogSyncFailing, leaderOutages } from "./network.
 import { pluginFailed } from "./plugins.ts";
 import type { WarningType } from "./warnings.ts";
 
-// A warning without a delay describes a state that does not end by itself.
+// A warning without a delay describes a state that does not resolve by itself.
 
 export const reloadFailed: WarningType = {
   code: "reload-failed",

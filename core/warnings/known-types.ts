@@ -1,6 +1,6 @@
 /**
- * Finds the types of this folder by their codes. Agents send each other only codes, so a member
- * cannot choose the advice that an operator reads.
+ * Looks up the warning types of this directory by code. Agents send each other only codes, so a
+ * member cannot choose the advice that an operator reads.
  */
 import * as configuration from "./configuration.ts";
 import * as network from "./network.ts";
@@ -14,7 +14,7 @@ const modules: readonly Readonly<Record<string, unknown>>[] = [configuration, ne
 const types = modules.flatMap((module) => Object.values(module)).filter(isWarningType);
 const typesByCode = new Map(types.map((type) => [type.code, type]));
 
-/** Undefined for the code of a plugin, and for one that a later release has added. */
+/** Returns undefined for a plugin's code, and for a code that a later release has added. */
 export function knownWarningType(code: string): WarningType | undefined {
   return typesByCode.get(code);
 }

@@ -320,7 +320,7 @@ export const serversUnreachable: WarningType = {
   causedBy: [noKnownServers, ...tlsFailures, autoEncryptRefused, autoEncryptDenied, autoEncryptFailing],
 };
 
-// The servers among themselves.
+// Connections between the servers.
 
 export const serverPortUnreachable: WarningType = {
   code: "server-port-unreachable",
@@ -338,7 +338,7 @@ export const peerUnreachable: WarningType = {
   delay: failureDetectionDelay,
 };
 
-/** The problems that can keep a server from other servers that are running. */
+/** The problems that can keep a server from reaching other running servers. */
 export const peerFailures = [gossipUnreachable, nodeNameConflict, serverPortUnreachable, peerUnreachable, ...tlsFailures];
 
 export const leaderUnreachable: WarningType = {
@@ -374,7 +374,7 @@ export const noLeader: WarningType = {
   causedBy: [serversUnreachable, bootstrapWaiting, voteRefused, serverCannotWrite, ...joinRefusals],
 };
 
-/** The problems with which all requests that need a leader fail. */
+/** The problems that make all requests fail that need a leader. */
 export const leaderOutages = [serversUnreachable, noLeader, leaderUnreachable];
 
 export const serverDown: WarningType = {

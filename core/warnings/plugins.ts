@@ -1,4 +1,4 @@
-/** The types of warnings about the plugins of users. */
+/** The types of warnings about users' plugins. */
 import type { WarningType } from "./warnings.ts";
 
 export const pluginFailed: WarningType = {
@@ -6,7 +6,7 @@ export const pluginFailed: WarningType = {
   severity: "warning",
   summary: "A plugin has failed, and the agent runs without it.",
   remedy: "Fix the plugin or its configuration, and restart the agent.",
-  // Only a restart ends this state.
+  // Only a restart clears this state.
   delay: 0,
 };
 

@@ -2,7 +2,10 @@
 import type { Millis } from "../types/ids.ts";
 import type { WarningType } from "./warnings.ts";
 
-/** These are measured and not guessed from silence, and should be listed before their effects. */
+/**
+ * These problems are measured directly rather than inferred from timeouts, and should be listed
+ * before their effects.
+ */
 const measuredDelay: Millis = 5000;
 
 export const serverCannotWrite: WarningType = {
@@ -38,7 +41,7 @@ export const dataDirNotWritable: WarningType = {
   summary: "The agent cannot write to its data directory, so registrations fail, and a restart may undo changes.",
   remedy: "Free space and inodes, or make the data directory writable for the agent's user.",
   delay: measuredDelay,
-  // The file of gossip is retried every 30 s, and other files more often or never.
+  // Writing the gossip file is retried every 30 s. Other files are retried more often or never.
   expiresAfter: 70_000,
   causedBy: [serverCannotWrite, diskFull],
 };

@@ -18,7 +18,8 @@ export const serverBehind: WarningType = {
   severity: "critical",
   summary: "The server is far behind the leader, so reads at it are slow or fail, unless they allow stale data.",
   remedy: "Check its disk, and its network link to the leader. A new server may only need more time for a large snapshot.",
-  // It is raised while a leader is known, and a congested link loses the leader now and then.
+  // The warning is raised while a leader is known, and a server on a congested link loses the
+  // leader now and then.
   expiresAfter: 15_000,
   causedBy: [noLeader, leaderUnreachable, serverCannotWrite, processPaused],
 };
@@ -38,7 +39,7 @@ export const memberNotReconciled: WarningType = {
   remedy: "Resolve the conflict that the cause names. Each agent needs a node name and a node ID of its own.",
   // Gossip and the connections between servers disagree for a minute when a server has moved.
   delay: 90_000,
-  // Each member is compared at least once a minute, until gossip forgets it.
+  // Each member is reconciled at least once a minute, until gossip forgets it.
   expiresAfter: 150_000,
 };
 
@@ -47,7 +48,7 @@ export const serverOfOtherCluster: WarningType = {
   severity: "warning",
   summary: "A server has joined with the data of another cluster, so the leader does not add it.",
   remedy: "Start that server with an empty data directory, and without -dev or -bootstrap.",
-  // Autopilot asks it once a second, while it is alive.
+  // Autopilot queries the server once a second, as long as the server is alive.
   expiresAfter: 10_000,
 };
 
@@ -56,7 +57,7 @@ export const replicationFailing: WarningType = {
   severity: "warning",
   summary: "The leader cannot replicate from the primary datacenter, so its copy is out of date.",
   remedy: "Check that the primary datacenter is reachable, and that the replication token is set and has the permissions.",
-  // An election in the primary datacenter, and then the longest pause between two attempts.
+  // Allows for an election in the primary datacenter, plus the longest delay between retries.
   delay: 30_000,
   causedBy: [datacenterUnreachable],
 };

@@ -29,14 +29,14 @@ export interface WarningType {
   readonly delay?: Millis;
   /**
    * For a problem that is known only from repeated events, such as packets that cannot be
-   * decrypted. The warning ends when it has not been raised for this long. It is listed only if it
-   * is raised again after its delay, so a single event never appears.
+   * decrypted. The warning expires when it has not been raised for this long. It is listed only if
+   * it is raised again after its delay, so a single event never appears.
    */
   readonly expiresAfter?: Millis;
   /**
-   * The problems that can cause this one. While one of them is listed, this one is not. They should
-   * have shorter delays, so that they appear first. The cause of a cause counts only while the
-   * problem between the two is raised, too.
+   * The problems that can cause this one. While one of them is listed, this one is hidden. They
+   * should have shorter delays, so that they appear first. An indirect cause counts only while the
+   * intermediate problem is also raised.
    */
   readonly causedBy?: readonly WarningType[];
 }
@@ -48,7 +48,7 @@ export interface Warning {
   readonly severity: Severity;
   readonly summary: string;
   readonly remedy: string;
-  /** The one thing of several that is affected, such as a server's name. Otherwise "". */
+  /** What is affected if there are several candidates, such as a server's name. Otherwise "". */
   readonly subject: string;
   /** The details, such as an address and an error message. */
   readonly cause: string;
@@ -73,9 +73,9 @@ export const noWarnings: WarningSink = { raise() {}, clear() {} };
 
 /** Longer than an election, or than the restart of another agent. */
 export const defaultWarningDelay: Millis = 15_000;
-/** Further subjects of a type are only counted, in the cause of the last one that is listed. */
+/** The most subjects listed per type. The rest are only counted, in the last listed one's cause. */
 export const listedSubjectsMax = 16;
-/** Further subjects of a type are ignored, because peers may choose them. */
+/** The most subjects stored per type. The rest are ignored, because peers may choose subjects. */
 export const subjectsPerWarningMax = 1000;
 const causeLengthMax = 1000;
 const subjectLengthMax = 200;
@@ -91,7 +91,7 @@ interface RaisedWarning {
 
 export class Warnings implements WarningSink {
   readonly #clock: Pick<Clock, "monotonic" | "wall">;
-  /** By code, and then by subject. */
+  /** Keyed by code, and then by subject. */
   readonly #raised = new Map<string, Map<string, RaisedWarning>>();
 
   constructor(clock: Pick<Clock, "monotonic" | "wall">) {

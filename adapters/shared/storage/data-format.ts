@@ -12,15 +12,17 @@ import { text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { dataFormat, proconsulVersion } from "../../../core/version.ts";
 
-/** Its first line is "data format 1 by Proconsul 1.0.0". Every release must keep that shape. */
+/**
+ * The file's first line is "data format 1 by Proconsul 1.0.0". Every release must keep that form.
+ */
 export const dataFormatFile = "proconsul.version";
 
 const restoreAdvice =
   'run "consul snapshot save" with that build, start all agents with empty directories, and run "consul snapshot restore"';
 
 /**
- * Marks the directory at `path` with this release's format. Writes nothing if it has that already.
- * Rejects with `storage-failed` if it has a later one or that of an unreleased build, or if the
+ * Marks the directory at `path` with this release's format. Writes nothing if it is already marked.
+ * Rejects with `storage-failed` if it has a later format or that of an unreleased build, or if the
  * version file is corrupt. `hasLog` tells whether the directory holds a Raft log of Proconsul.
  */
 export async function checkAndStampDataFormat(
@@ -31,7 +33,7 @@ export async function checkAndStampDataFormat(
   const formatError = (reason: string) =>
     new AgentError("storage-failed", { message: `Cannot use the data directory ${path}: ${reason}` });
   const content = await files.get(dataFormatFile);
-  // New directories and those of Consul have no version file, but no log of ours either.
+  // New directories and Consul's directories have no version file, but no Proconsul log either.
   if (content === undefined && (await hasLog()))
     throw formatError(
       `it has a log, but no file ${dataFormatFile}. Put that file back. If an unreleased build wrote the log, ${restoreAdvice}`,

@@ -14,8 +14,8 @@ import { type AgentError, messageOf } from "../../../core/types/errors.ts";
 export interface OpenFile {
   size(): Promise<number>;
   /**
-   * Fills `into` with the bytes from `at` on, and returns the filled part. Only at the end of the
-   * file is that less than all of `into`.
+   * Fills `into` with the bytes from offset `at`, and returns the filled part. That is shorter than
+   * `into` only at the end of the file.
    */
   read(at: number, into: Bytes): Promise<Bytes>;
   write(at: number, bytes: Bytes): Promise<void>;
@@ -25,19 +25,19 @@ export interface OpenFile {
    */
   writeSynced(at: number, bytes: Bytes): Promise<void>;
   /**
-   * Makes the content and the length of the file durable. After a failure, nobody knows what the
-   * disk holds.
+   * Makes the content and the length of the file durable. After a failure, the content on disk is
+   * unknown.
    */
   sync(): Promise<void>;
   close(): Promise<void>;
 }
 
 export interface Directory {
-  /** Appears in messages. */
+  /** The path to show in messages. */
   readonly path: string;
   /** Creates the directory durably, unless it exists. */
   make(): Promise<void>;
-  /** The names, in no particular order. */
+  /** Returns the file names, in no particular order. */
   list(): Promise<readonly string[]>;
   /**
    * "create" makes a new, empty file, even if there was one. "change" and "read" fail if there is
@@ -47,19 +47,20 @@ export interface Directory {
   open(name: string, how: "create" | "change" | "read", forSyncedWrites?: boolean): Promise<OpenFile>;
   /** Replaces a file that already has the new name. Open files stay open. */
   rename(from: string, to: string): Promise<void>;
-  /** Open files can still be read. */
+  /** A removed file that is open can still be read. */
   remove(name: string): Promise<void>;
   sync(): Promise<void>;
   /**
-   * Words an error of this disk so that it helps an operator: "Cannot write the log …: no space
-   * left on device".
+   * Wraps a disk error in a message that helps an operator: "Cannot write the log …: no space left
+   * on device".
    */
   failed(what: string, cause: unknown): AgentError;
 }
 
 /**
- * True for the error of a disk that is full, read-only or broken. That may pass while an agent
- * runs, unlike a wrong path or missing permissions. File errors have Go's words on every runtime.
+ * True for the error of a disk that is full, read-only or broken. Such a condition may clear while
+ * an agent runs, unlike a wrong path or missing permissions. File errors have Go's text on every
+ * runtime.
  */
 export function isDiskFailure(error: unknown): boolean {
   return /no space left on device|disk quota exceeded|file too large|read-only file system|input\/output error/.test(
@@ -67,10 +68,13 @@ export function isDiskFailure(error: unknown): boolean {
   );
 }
 
-/** The names of unfinished files end like this. They are removed when their directory is opened. */
+/** The suffix of unfinished files. They are removed when their directory is opened. */
 export const tempFileSuffix = ".tmp";
 
-/** The unfinished files among `names` whose final names match `pattern`. Others are not ours. */
+/**
+ * Returns the unfinished files among `names` whose final names match `pattern`. Other files belong
+ * to someone else.
+ */
 export function tempFileNames(names: readonly string[], pattern: RegExp): readonly string[] {
   return names.filter((name) => name.endsWith(tempFileSuffix) && pattern.test(name.slice(0, -tempFileSuffix.length)));
 }

@@ -1,8 +1,8 @@
 import { AgentError } from "../../../core/types/errors.ts";
 
-/** Longest whole name. File systems allow 255 bytes for each part. */
+/** The maximum length of a whole name. File systems allow 255 bytes for each part. */
 const nameBytesMax = 1024;
-/** Windows drops a dot or space at the end of a name, and takes the other names for devices. */
+/** Windows drops a trailing dot or space, and treats the other names here as devices. */
 const specialPart = /[. ]$|^(?:con|prn|aux|nul|com\d|lpt\d) *(?:\.|$)/i;
 
 /**

@@ -4,16 +4,16 @@ import type { Millis } from "../../../core/types/ids.ts";
 
 /** The time between two polls of the files. */
 const lookInterval: Millis = 1_000;
-/** Looking takes at most this part of the time, also in a directory with thousands of files. */
+/** Polling takes at most this fraction of the time, even in a directory with thousands of files. */
 const lookShareMax = 1 / 50;
 
 /**
- * `FileWatch` that looks at the files again and again. `look` returns a text that differs whenever
- * something at the path has changed.
+ * A `FileWatch` that polls. `look` returns a string that differs whenever something at the path has
+ * changed.
  *
- * The notifications of operating systems would save these looks. But there are none for network
- * file systems, and for a path through symbolic links, as in Kubernetes' config maps, each part of
- * the way would have to be watched, and watched again after each change.
+ * Operating system notifications would avoid the polling. But network file systems have none, and
+ * for a path through symbolic links, as in Kubernetes' config maps, each path component would have
+ * to be watched, and watched again after each change.
  */
 export function createPollingFileWatch(clock: Clock, look: (path: string) => Promise<string>): FileWatch {
   return {
@@ -28,8 +28,8 @@ export function createPollingFileWatch(clock: Clock, look: (path: string) => Pro
         const seen = (await Promise.all(paths.map(look))).join("\n");
         if (ended) return;
         timer = clock.after(Math.max(lookInterval, (clock.monotonic() - began) / lookShareMax), () => void turn());
-        // The program that writes a file may not be done yet, so a change counts once two looks
-        // in a row saw the same.
+        // The program that writes a file may not be done yet, so a change counts only once two
+        // consecutive polls agree.
         const counts = known === undefined || (seen !== known && seen === last);
         last = seen;
         if (!counts) return;

@@ -17,7 +17,7 @@ import { AgentError, assert } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import { checkedFileName } from "./file-name.ts";
 
-/** How many snapshots are kept; the oldest go first. Consul 1.8 also keeps 2. */
+/** How many snapshots are kept. The oldest are removed first. Consul 1.8 also keeps 2. */
 export const snapshotsKept = 2;
 
 export function memoryStorage(): Storage {

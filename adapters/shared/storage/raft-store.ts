@@ -1,8 +1,8 @@
 /**
- * The Raft log in a directory. Carries out the steps that wal-log.ts plans, one after the other.
+ * The Raft log in a directory. Executes the steps that wal-log.ts plans, in order.
  *
- * After a failed step, nobody knows what the disk holds. So the next write first opens the log
- * again, as a start does: it reads the files, and writes their end once more (see wal-log.ts).
+ * After a failed step, the content on disk is unknown. The next write therefore reopens the log
+ * first, as at startup: it reads the files, and rewrites their end (see wal-log.ts).
  */
 import { walSegmentBytes } from "../../../core/limits/work-limits.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
@@ -17,11 +17,11 @@ import { type DurableWalPosition, durableMarkFileName, encodeDurableMark } from 
 import { defaultSectorBytes } from "./wal-tear.ts";
 
 const extendBytes = 1024 * 1024;
-/** This long after a change, the store notes how far the log is durable and committed. */
+/** This long after a change, the store records how far the log is durable and committed. */
 const markAfter: Millis = 1000;
-/** The file that shows whether the disk has room. It is removed at once. */
+/** A probe file that tests whether the disk has free space. It is removed at once. */
 const probeName = `room${tempFileSuffix}`;
-/** The log has no file that is longer than this. */
+/** The maximum length of a log file. */
 const fileBytesMax = 256 * 1024 * 1024;
 
 export interface WalRaftStoreOptions {
@@ -29,9 +29,9 @@ export interface WalRaftStoreOptions {
   readonly randomBytes: (length: number) => Bytes;
   /** Called when an incomplete last record was cut off. */
   readonly onTornTail: (path: string, offset: number) => void;
-  /** Without a clock, the store notes how far the log is durable only when it is closed. */
+  /** Without a clock, the store records how far the log is durable only when it is closed. */
   readonly clock?: Pick<Clock, "after">;
-  /** Length at which a segment ends. Default: 4 MiB. */
+  /** The length at which a new segment is started. Default: 4 MiB. */
   readonly segmentBytes?: number;
   /** By how much a file is extended at a time. Default: 1 MiB. */
   readonly extendBytes?: number;
@@ -48,7 +48,9 @@ export class WalRaftStore implements RaftStore {
   #log: WalLog;
   /** The segment that is being written. */
   #file: OpenFile | undefined;
-  /** It stays open, because opening and closing it takes four trips to another thread. */
+  /**
+   * The file stays open, because opening and closing it takes four round trips to another thread.
+   */
   #markFile: OpenFile | undefined;
   #loaded = false;
   #closed = false;
@@ -74,7 +76,7 @@ export class WalRaftStore implements RaftStore {
     assert(!this.#loaded, "a log is loaded once");
     this.#loaded = true;
     const what = `open the log in ${this.#directory.path}`;
-    // A directory that cannot be made or synced is noticed below, when it is read or written.
+    // If the directory cannot be created or synced, reading or writing it fails below.
     const unmade = await this.#directory.make().then(
       () => undefined,
       (error: unknown) => this.#worded(what, error),
@@ -154,15 +156,15 @@ export class WalRaftStore implements RaftStore {
   }
 
   /**
-   * Opens the log again, as a start does. Throws `wal-corrupt` if the files are not what this
-   * process has left: the disk has lost confirmed records, or another process has written here.
+   * Reopens the log, as at startup. Throws `wal-corrupt` if the files are not as this process left
+   * them: the disk has lost confirmed records, or another process has written here.
    */
   async #reopen({ sequenceMin, sequenceMax }: { readonly sequenceMin: number; readonly sequenceMax: number }): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
     await file?.close().catch(() => undefined); // it may report the failure once more
     await this.#directory.make();
-    // This comes first, because it is cheap: reading the log at every attempt would not be.
+    // Check for space first, because that is cheap. Reading the log at every attempt is not.
     await this.#requireRoom();
     this.#log = this.#newLog();
     const opened = await this.#read();
@@ -232,7 +234,7 @@ export class WalRaftStore implements RaftStore {
   #noteSoon(): void {
     if (this.#closed) return;
     this.#timer ??= this.#options.clock?.after(markAfter, () => {
-      // The next note waits for this one, so that notes do not pile up on a disk that hangs.
+      // The next mark waits for this one, so that writes do not pile up on a disk that hangs.
       this.#note();
       const noted = { durable: this.#durable, committed: this.#committed };
       void this.#noting.then(() => {
@@ -243,8 +245,8 @@ export class WalRaftStore implements RaftStore {
   }
 
   /**
-   * Notes how far the log is durable and committed. If that fails, a later start knows less;
-   * nothing else depends on it.
+   * Records in the mark file how far the log is durable and committed. If that fails, the next
+   * startup only has less information. Nothing else depends on it.
    */
   #note(): void {
     if (this.#durable === undefined) return;
@@ -335,8 +337,8 @@ function isSync(step: StoreStep | undefined): boolean {
 }
 
 /**
- * Combines the last write with its sync. The steps of an opening are not combined, because their
- * sync must also cover what an earlier process wrote.
+ * Combines the last write with its sync. The steps that open the log are not combined, because
+ * their sync must also cover what an earlier process wrote.
  */
 function joined(steps: readonly WalFileOperation[]): readonly StoreStep[] {
   const last = steps[steps.length - 1];

@@ -17,12 +17,12 @@ import { asNonNegativeInteger } from "../../../core/types/ids.ts";
 
 export const snapshotMagic = utf8("PCSNAP\u0001\n");
 export const frameHeaderBytes = 8;
-/** Most bytes of content in one frame. */
+/** The maximum size of the content of one frame. */
 export const frameBytesMax = 256 * 1024;
-/** Most bytes of the head. It contains the Raft configuration, which has at most 255 servers. */
+/** The maximum size of the head. It contains the Raft configuration, with at most 255 servers. */
 export const headBytesMax = 1024 * 1024;
 
-/** How many snapshots are kept; the oldest go first. Consul 1.8 also keeps 2. */
+/** How many snapshots are kept. The oldest are removed first. Consul 1.8 also keeps 2. */
 export const snapshotsKept = 2;
 
 /** Version of the head's format, and of everything that follows it. */
@@ -37,8 +37,8 @@ export function encodeHead(head: SnapshotHead): Bytes {
 }
 
 /**
- * The version in a head. Undefined if the bytes are no head. A snapshot of an unknown version must
- * not be skipped.
+ * Returns the version in a head, or undefined if the bytes are not a valid head. A snapshot of an
+ * unknown version must not be skipped.
  */
 export function headVersion(bytes: Bytes): number | undefined {
   const value = tryDecode(bytes)?.value;
@@ -46,7 +46,7 @@ export function headVersion(bytes: Bytes): number | undefined {
   return asNonNegativeInteger((value as Readonly<Record<string, unknown>>)["version"]);
 }
 
-/** Undefined if the bytes are no head of a known version. */
+/** Returns undefined if the bytes are not a head of a known version. */
 export function decodeHead(bytes: Bytes): SnapshotHead | undefined {
   const value = tryDecode(bytes)?.value;
   if (typeof value !== "object" || value === null) return undefined;
@@ -60,13 +60,13 @@ export function decodeHead(bytes: Bytes): SnapshotHead | undefined {
   return configuration instanceof Uint8Array ? { index, term, configuration, configurationIndex } : undefined;
 }
 
-/** Makes the headers of frames, which must follow one another. */
+/** Creates the headers of consecutive frames. */
 export class FrameHeaderEncoder {
   #chain = 0;
 
   /**
-   * The header for a frame with this content, which must be written behind it. Empty content ends
-   * the file.
+   * Returns the header for a frame with this content, which must be written after it. Empty content
+   * marks the end of the file.
    */
   header(content: Bytes): Bytes {
     const bytes = new Uint8Array(frameHeaderBytes);
@@ -78,7 +78,7 @@ export class FrameHeaderEncoder {
   }
 }
 
-/** Checks frames, which must follow one another. */
+/** Verifies consecutive frames. */
 export class FrameVerifier {
   #chain = 0;
 
@@ -88,7 +88,7 @@ export class FrameVerifier {
     return length <= bytesMax ? length : undefined;
   }
 
-  /** True if this content was written behind this header. */
+  /** True if this content is what was written after this header. */
   accepts(header: Bytes, content: Bytes): boolean {
     this.#chain = chained(this.#chain, content);
     return new DataView(header.buffer, header.byteOffset, header.byteLength).getUint32(4) === this.#chain;

@@ -50,7 +50,7 @@ export function encodeDurableMark({ segment, salt, nextSequence, committed }: Du
   return bytes;
 }
 
-/** Undefined if the bytes are no mark, or not a complete one. */
+/** Returns undefined if the bytes are not a complete, valid mark. */
 export function decodeDurableMark(bytes: Bytes): DurableMark | undefined {
   if (bytes.length < markBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -69,8 +69,8 @@ export function markMatchesSegments(mark: DurableMark, segments: readonly Segmen
 }
 
 /**
- * Says what is missing in a log with these segments (the oldest first) whose next record would be
- * `nextSequence`. Undefined if nothing is.
+ * Describes what is missing from a log with these segments (oldest first) whose next record would
+ * be `nextSequence`. Returns undefined if nothing is missing.
  */
 export function describeMissingRecords(
   mark: DurableMark,

@@ -35,8 +35,8 @@ import { assert } from "../../../core/types/errors.ts";
 export const defaultSectorBytes = 512;
 
 /**
- * Fewest bytes of each part that are not zero. If some bits of them are flipped, that still counts
- * as corruption, and not as an unwritten sector.
+ * The minimum number of nonzero bytes in each part. Flipped bits in them then still count as
+ * corruption, and not as an unwritten sector.
  */
 const nonZeroMin = 8;
 /**
@@ -106,7 +106,7 @@ function looksWritten(bytes: Bytes, from: number, to: number): boolean {
   return false;
 }
 
-/** Four bytes, none of them zero. */
+/** Returns a mask of four nonzero bytes. */
 function maskOf(salt: Bytes, attempt: number): number {
   const seed = new Uint8Array(salt.length + 1);
   seed.set(salt);

@@ -45,7 +45,7 @@ const trailerBytes = 8;
 /** Sectors are multiples of this size, and a header fits into it. */
 const alignment = recordHeaderBytes;
 const sectorBytesMax = 65_536;
-/** Copies of payloads share pieces of memory of this size. */
+/** The size of the buffers that copies of payloads share. */
 const sharedBytes = 128 * 1024;
 
 export interface SegmentHeader {
@@ -176,8 +176,8 @@ interface RecordHeader {
  * description of damage that a torn write cannot explain, or undefined if the record is only torn.
  */
 function damageAt(bytes: Bytes, at: number, sequence: number, { salt, sectorBytes }: SegmentHeader): string | undefined {
-  // Start at `at` and not behind it, because a write to a wrong place may have put a later record
-  // here. The header of a later record is enough, even if that record is torn, because it was begun
+  // Start at `at` and not after it, because a misdirected write may have put a later record here.
+  // The header of a later record is enough, even if that record is torn, because it was started
   // only after this one was durable.
   for (let later = at; later + recordHeaderBytes <= bytes.length; later += alignment) {
     const found = headerAt(bytes, later, salt)?.sequence;

@@ -81,9 +81,9 @@ const againAfterMin: Millis = 5;
 /** How long a response is accepted. Meanwhile the request is repeated (proposal.ts). */
 const responseTimeout: Millis = 30_000;
 /**
- * If a bootstrap attempt makes no progress for one to two times this long, another server of its
- * set settles it. With a slow disk, the timeout is the time of the number of writes below, because
- * the other servers may be writing.
+ * If a bootstrap attempt is silent for one to two times this long, another server of its set
+ * settles it. With a slow disk, the timeout is the time of `timeoutWrites` writes, because the
+ * other servers may be writing.
  */
 const requestTimeout: Millis = 5000;
 const timeoutWrites = 4;
@@ -92,7 +92,7 @@ const proposerTimeMax: Millis = 120_000;
 /**
  * The shortest and longest backoff after another proposer had a higher ballot, or a server refused.
  * It is random, so that two proposers do not keep colliding. A proposal takes three sequential
- * writes, so with a slow disk the longest backoff grows by the time of the number of writes below.
+ * writes, so with a slow disk the longest backoff grows by the time of `giveWayWrites` writes.
  */
 const giveWayMin: Millis = 200;
 const giveWayMax: Millis = 1500;

@@ -49,7 +49,7 @@ type Lookup =
 const ownCallTimeout: Millis = 2000;
 /** Includes the server's wait for the other servers. */
 const listCallTimeout: Millis = 5000;
-/** The other agents report to a new server only after gossip has told them of it. */
+/** Other agents report to a new server only after they have learned of it through gossip. */
 const joinPropagationMax: Millis = 5000;
 
 export class ClusterWarnings implements ClusterWarningsApi {
@@ -78,7 +78,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     this.#sender.tick(now, toReportedWarnings(agent.warnings.list(), agent.config.server));
     this.#reports.deleteExpired(now);
 
-    // Nobody reports to a server that is cut off, so it must wait again when it is back.
+    // A server that is cut off receives no reports, so it must wait for them again when it is back.
     if (this.#hasLostMember && this.#isAlone()) this.#joinedAt = undefined;
     this.#hasLostMember = false;
   }
@@ -98,7 +98,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     this.#joinedAt ??= this.#options.clock.monotonic();
   }
 
-  /** Takes a direct message from another member. */
+  /** Handles a direct message from another member. */
   receive(from: string, payload: Bytes): void {
     const { clock, agent } = this.#options;
     if (agent.config.server) this.#reports.receive(clock.monotonic(), from, payload);
@@ -148,7 +148,10 @@ export class ClusterWarnings implements ClusterWarningsApi {
     return toList([...lookups, ...remote], visible.length < alive.length);
   }
 
-  /** An agent without warnings sends nothing, but silence counts only after a whole interval. */
+  /**
+   * An agent without warnings sends no report, so a missing report means "no warnings" only after a
+   * whole interval.
+   */
   #awaitsReports(memberCount: number): boolean {
     if (this.#joinedAt === undefined) return true;
     return this.#options.clock.monotonic() - this.#joinedAt < joinPropagationMax + reportInterval(memberCount);
@@ -165,11 +168,11 @@ export class ClusterWarnings implements ClusterWarningsApi {
     return { node, isServer: config.server, outOfDateReason, warnings: current };
   }
 
-  /** At a server. The report of another server is used if that server does not answer. */
+  /** Runs on a server. If another server does not respond, its last report is used. */
   async #lookUp(server: ServerContext, member: Member, token: string | undefined, awaitsReports: boolean): Promise<Lookup> {
     const node = member.name;
     const reported = withoutDetails(node, isServer(member), this.#reports.warningsOf(member));
-    // Any member can claim to be a server, and must not get the token for that.
+    // Any member can claim to be a server, and that claim alone must not get it the token.
     const peer = isServer(member) ? server.raft.servers().find(({ id }) => id === member.tags["id"]) : undefined;
     if (peer === undefined || token === undefined) {
       const isPending = awaitsReports && reported.warnings.length === 0;
@@ -186,7 +189,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     }
   }
 
-  /** At a client agent. */
+  /** Runs on a client agent. */
   async #askServers(members: readonly Member[], servers: readonly Member[], token: string | undefined): Promise<Lookup[]> {
     if (members.length === 0) return [];
     try {

@@ -10,13 +10,13 @@ import type { Millis } from "../../types/ids.ts";
 import { startTag, warningsTag } from "../members/tags.ts";
 import { encodeReport, type ReportedWarning } from "./report.ts";
 
-/** Each server gets this many reports, if all agents have warnings. */
+/** The most reports per second that each server receives, if all agents have warnings. */
 export const reportsPerSecondMax = 100;
 const intervalMin: Millis = 3000;
-/** A report outlives the loss of the next two, and a short pause of its sender. */
+/** A report stays valid even if the next two are lost and its sender pauses briefly. */
 const intervalsPerLifetime = 3.5;
 const lifetimeMin: Millis = 30_000;
-/** Any member can claim to be a server. */
+/** Limits the number of receivers, because any member can claim to be a server. */
 const receiversMax = 16;
 
 export interface ReportSenderOptions {

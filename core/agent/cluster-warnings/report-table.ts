@@ -5,9 +5,11 @@ import type { Millis } from "../../types/ids.ts";
 import { decodeReport, type ReportedWarning, type WarningReport } from "./report.ts";
 import { startOf } from "./report-sender.ts";
 
-/** A report takes at most about 1 KiB. Those of further members are dropped. */
+/** A report takes at most about 1 KiB. Reports from members beyond this limit are dropped. */
 export const reportsMax = 16_384;
-/** Enough for a cluster of `reportsMax` members. A forged report cannot ask for more. */
+/**
+ * Enough for a cluster of `reportsMax` members. Caps the lifetime that a forged report can claim.
+ */
 const reportLifetimeMax: Millis = 600_000;
 
 export class ReportTable {
@@ -35,7 +37,10 @@ export class ReportTable {
   }
 }
 
-/** The start keeps a second agent with the same name from replacing the first one's report. */
+/**
+ * The key includes the agent's start tag, so that a second agent with the same name cannot replace
+ * the first one's report.
+ */
 function keyOf(name: string, start: number): string {
   return `${start} ${name}`;
 }

@@ -1,6 +1,7 @@
 /**
- * The report in which an agent tells the servers its warnings. It travels at the gossip port, where
- * every member may overhear or forge it. So it has codes, but no causes and no other text.
+ * The report in which an agent sends its warnings to the servers. It is sent to the gossip port,
+ * where every member can read or forge it. It therefore contains codes, but no causes or other
+ * text.
  */
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode, Malformed, type Value } from "../../codec/msgpack.ts";
@@ -11,7 +12,7 @@ import { catalogSyncFailing, serversUnreachable } from "../../warnings/network.t
 import { isOrHides, type Severity, type Warning } from "../../warnings/warnings.ts";
 
 export interface WarningReport {
-  /** The sender's tag `proconsul_start`. A report does not outlast a restart. */
+  /** The sender's tag `proconsul_start`. A restart invalidates the sender's report. */
   readonly start: number;
   /** The report expires after this time, unless another one replaces it. */
   readonly lifetime: Millis;
@@ -29,7 +30,7 @@ export interface ReportedWarning {
 /** With these limits, a report fits into a direct message that is relayed. */
 const warningsPerReportMax = 6;
 const codeLengthMax = 80;
-/** In the year 2248. Later times are refused, because not all numbers are valid dates. */
+/** A time in the year 2248. Later times are rejected, because not all numbers are valid dates. */
 export const sinceMax: EpochMillis = 2 ** 43;
 
 /** Whether the catalog may have old results of the agent's checks because of this warning. */

@@ -181,7 +181,10 @@ export class Leader {
     health.start();
   }
 
-  /** A copy keeps its nodes and sessions, although it never hears from them. */
+  /**
+   * A cluster that runs as a snapshot copy keeps its nodes and sessions, although it never hears
+   * from them.
+   */
   #tendState(): void {
     const { catalog, sessions, config } = this.#options;
     if (config.snapshotCopy) return;

@@ -38,7 +38,7 @@ export interface Call<Reply> {
   readonly carries: "options" | "token";
   /** Whether the client may send the request again if the reply was lost. */
   readonly repeatable: boolean;
-  /** Set if the server shall wait for a change. */
+  /** Set if the server should wait for a change. */
   readonly blocking?: Omit<BlockingOptions, "cancel"> | undefined;
   /** Throws `Malformed`. */
   readonly result: (reply: Value) => Reply;

@@ -15,7 +15,7 @@ export type RpcPermissions =
 const inspect = () => permissionsTo.inspect;
 const operate = () => permissionsTo.operate;
 
-/** By method, or else by service. */
+/** Keyed by method, with the service as a fallback. */
 const table: Readonly<Record<string, RpcPermissions>> = {
   Catalog: "store",
   "Catalog.ListDatacenters": "open",
@@ -46,12 +46,12 @@ const table: Readonly<Record<string, RpcPermissions>> = {
   Txn: "store",
 };
 
-/** Undefined if nobody has said who may call the method. */
+/** Returns undefined if no permissions are declared for the method. */
 export function permissionsForMethod(method: string): RpcPermissions | undefined {
   return table[method] ?? table[method.slice(0, method.indexOf("."))];
 }
 
-/** Puts the check in front of a handler. Without `stated` needs, the method requires acl:write. */
+/** Wraps a handler in the ACL check. Without `stated` permissions, it requires acl:write. */
 export function withAclCheck(acl: AclApi, stated: RpcPermissions | undefined, handler: RpcHandler): RpcHandler {
   const needs: RpcPermissions = stated ?? (() => [{ resource: "acl", action: "write" }]);
   if (typeof needs === "string") return handler;

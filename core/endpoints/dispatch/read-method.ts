@@ -52,11 +52,11 @@ export interface ReadMethod<Kind extends QueryKind = QueryKind> {
    * answers that are lists.
    */
   readonly list?: ListField<Kind>;
-  /** Encodes an answer in turns that is no list, but has a long one. */
+  /** Encodes, in turns, a result that is not a list but contains a long one. */
   readonly encodeLong?: (result: ResultItemOf<Kind>) => Steps<Struct>;
-  /** Makes a reply that is no plain struct, of the encoded fields of `encodeResult`. */
+  /** Builds a reply that is not a plain struct from the encoded fields of `encodeResult`. */
   pack?(fields: EncodedReply["fields"], meta: Struct, query: QueryOf<Kind>): Encodable;
-  /** Makes a plain struct of such a reply. Throws `Malformed`. */
+  /** Converts such a reply to a plain struct. Throws `Malformed`. */
   unpack?(values: Unpacker, query: QueryOf<Kind>): Steps<Encodable>;
   /** Whether the reply says that its index is 0. */
   readonly withoutIndex?: true;
@@ -74,7 +74,7 @@ export interface ListField<Kind extends QueryKind> extends ListEncodingOptions<R
    * is right as it arrives.
    */
   readonly arrange?: (query: QueryOf<Kind>) => ((items: QueryResults[Kind]) => QueryResults[Kind]) | undefined;
-  /** Makes the answer of its items. Undefined if the answer is the list itself. */
+  /** Builds the result from its items. Undefined if the result is the list itself. */
   readonly whole?: (items: readonly ResultItemOf<Kind>[]) => QueryResults[Kind];
   /**
    * Receives the other fields of the reply. Throws the error that they contain, which a list cannot
@@ -121,8 +121,8 @@ interface EncodedReply extends HeldResult {
 }
 
 /**
- * Answers a read. The store shares the encoded reply: it is made once per change, however many
- * agents ask for it or wait for it.
+ * Handles a read. The store shares the encoded reply: it is built once per change, however many
+ * agents request it or wait for it.
  */
 async function handleRead(served: HandlerContext, method: ReadMethod, args: Fields, call: RpcCall): ReturnType<RpcHandler> {
   const { store, config } = served;
@@ -196,7 +196,7 @@ function* encodedList(
   return length === 0 ? encodedReply(method.encodeResult([], query)) : measured({ [field.field]: list });
 }
 
-/** Encodes the only item of an answer in turns. */
+/** Encodes the only item of a result in turns. */
 function* encodedWhole(
   encodeLong: (result: never) => Steps<Struct>,
   items: Iterable<unknown>,

@@ -4,12 +4,12 @@ import type { Fields } from "../../codec/fields.ts";
 import { rejected } from "../../types/errors.ts";
 import { encodeMap, listOrNil, type Struct, stringMapField } from "../wire/values.ts";
 
-/** Encodes the metadata that nodes must have, and the node from which distance counts. */
+/** Encodes the metadata that nodes must have, and the node from which distance is measured. */
 export function encodeSelection(selection: FilterAndSortOptions, datacenter: string): Struct {
   return { NodeMetaFilters: encodeMap(selection.nodeMeta), ...encodeNearSource(selection.near, datacenter) };
 }
 
-/** Encodes the node from which distance counts. `near` is undefined or "" if there is none. */
+/** Encodes the node from which distance is measured. `near` is undefined or "" if there is none. */
 export function encodeNearSource(near: string | undefined, datacenter: string): Struct {
   const [at, node] = near === undefined || near === "" ? ["", ""] : [datacenter, near];
   return { Source: { Datacenter: at, Ip: "", Node: node, Segment: "" } };

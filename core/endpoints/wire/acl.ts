@@ -25,7 +25,7 @@ import {
   timeField,
 } from "./values.ts";
 
-/** `one` begins the names of methods. All are names of fields. */
+/** `one` is also the prefix of the method names. All values are field names. */
 export const rpcNamesByAclTable = {
   tokens: { one: "Token", many: "Tokens", id: "TokenID", ids: "AccessorIDs", draft: "ACLToken" },
   policies: { one: "Policy", many: "Policies", id: "PolicyID", ids: "PolicyIDs", draft: "Policy" },
@@ -44,8 +44,9 @@ export function decodeAclRecord<Table extends AclTable>(table: Table, fields: Fi
 }
 
 /**
- * Clients repeat the expiry of a token that they update. Consul's servers compare it to the
- * nanosecond, which our records lack. So it travels in a field that only our servers compare.
+ * Clients resend the expiry time of a token that they update. Consul's servers compare it to the
+ * nanosecond, a precision that our records lack. It is therefore sent in a field that only our
+ * servers compare.
  */
 export function encodeDraft(draft: AclRecordInput): Struct {
   const { ExpirationTime: expiry = null, ...struct } = encodeAclRecordInput(draft, wireWriter);

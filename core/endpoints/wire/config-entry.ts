@@ -37,7 +37,10 @@ export function encodeEntryRecord({ entry, createIndex, modifyIndex }: ConfigEnt
   return entry.Kind === "proxy-defaults" ? packValues({ ...struct, Protocol: String(entry.Config?.["protocol"] ?? "") }) : struct;
 }
 
-/** An entry may not state its `kind`. Throws `Malformed`, also for a kind that is left out. */
+/**
+ * `kind` is passed because an entry need not state its own. Throws `Malformed`, also for an
+ * unsupported kind.
+ */
 export function decodeEntryRecord(value: Value, kind: string): ConfigEntryRecord {
   const fields = new Fields(value instanceof Uint8Array ? new Unpacker(value).next() : value);
   const field = findNonDefaultTenancyField(fields);

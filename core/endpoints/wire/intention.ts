@@ -40,7 +40,7 @@ export function encodeIntention(intention: Intention & Partial<Indexed>): Struct
   };
 }
 
-/** Reads a stored intention. An unknown action denies. */
+/** Reads a stored intention. An unknown action is treated as "deny". */
 export function decodeIntention(fields: Fields): IntentionRecord {
   const { sourceType: _, action, ...content } = decodeDraft(fields);
   return {

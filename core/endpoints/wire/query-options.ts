@@ -64,7 +64,7 @@ export function decodeQueryMeta(fields: Fields): ReadMeta {
   };
 }
 
-/** The datacenter that a request is for. "" means that of the server, here and in the store. */
+/** Returns a request's datacenter. Here and in the store, "" means the server's own datacenter. */
 export function requestDatacenter(args: Fields): string {
   return args.text("Datacenter");
 }

@@ -22,7 +22,7 @@ const servicesMax = 32_768;
 const limits = { bytesMax: 24 * 1024 * 1024, entryBytes: 512 };
 /** An entry is used only for the same bytes, so it does not matter whose reply it came from. */
 export const decodedServiceTags = new LruCache<string, { readonly bytes: Bytes; readonly entry: Entry }>(servicesMax, limits);
-/** Deleted services must not pile up, so the cache holds at most so many lists. */
+/** Deleted services must not pile up, so the cache holds the entries of at most this many lists. */
 const listsMax = 16;
 let longestListLength = 0;
 

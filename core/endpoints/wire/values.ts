@@ -92,7 +92,7 @@ export function optionalStructField(fields: Fields, name: string): Fields | unde
   return value === null ? undefined : new Fields(value);
 }
 
-/** Decodes a reply that is only a list of texts. */
+/** Decodes a reply that is only a list of strings. */
 export function decodeTextList(reply: Value): readonly string[] {
   return new Fields(new Map([["reply", reply]])).texts("reply");
 }
