@@ -8,19 +8,21 @@ import type { Cancel } from "../types/cancel.ts";
 
 export interface AclApi {
   /**
-   * Finds the caller behind a secret. Undefined and "" stand for the agent's default token, or else
-   * the anonymous one. Rejects with `permission-denied` for an unknown or uncheckable token.
+   * Resolves a secret to its caller. Undefined and "" stand for the agent's default token, or else
+   * the anonymous token. Rejects with `permission-denied` if the token is unknown or cannot be
+   * checked.
    */
   resolve(secret: string | undefined, cancel?: Cancel): Promise<Caller>;
-  /** Does the same without waiting, and never throws. After undefined, use `resolve`. */
+  /** Like `resolve`, but synchronous, and never throws. If it returns undefined, use `resolve`. */
   resolveNow(secret: string | undefined): Caller | undefined;
   /** Throws `permission-denied` unless the caller has the permission, and remembers the denial. */
   demand(caller: Caller, permission: Permission): void;
   /** The permissions that this agent has denied to a token in the last hour, the oldest first. */
   denied(accessor: string): readonly Permission[];
   /**
-   * Calls `onChange` once, in a later turn, when the token ends or has another `access.id`.
-   * Requests that wait or stream must then resolve it again. The result ends the watch.
+   * Calls `onChange` once, in a later turn, when the token becomes invalid or its `access.id`
+   * changes. Requests that block or stream must then resolve it again. The returned function stops
+   * the watch.
    */
   watch(caller: Caller, onChange: () => void): () => void;
 }
@@ -60,12 +62,12 @@ export interface AgentTokensApi {
    */
   get(kind: AgentTokenKind): string;
   /**
-   * The secret that a request takes to the servers: the given one, or else the default token.
-   * Throws `permission-denied` for the recovery token, which never leaves the agent.
+   * Returns the secret to send to the servers: the given one, or else the default token. Throws
+   * `permission-denied` for the recovery token, which never leaves the agent.
    */
   toSend(given: string | undefined): string;
   /** Overrides the configuration. "" clears the token. */
   set(kind: AgentTokenKind, secret: string): Promise<void>;
-  /** Takes a token issued to this agent. It stands in for "agent" and "dns" unless they are set. */
+  /** Adopts a token issued to this agent. It is used for "agent" and "dns" unless those are set. */
   adopt(secret: string): void;
 }

@@ -1,4 +1,4 @@
-/** Admits a request for something that only servers do, and that is no matter of the store. */
+/** Authorizes requests for operations that only servers perform, and that bypass the store. */
 import type { Permission } from "../acl/authorizer.ts";
 import type { AgentApi } from "./agent.ts";
 import { tokenForRemote } from "./remote-datacenter.ts";
@@ -7,8 +7,8 @@ import type { WriteOptions } from "./store.ts";
 export type AuthorizationContext = Pick<AgentApi, "acl" | "tokens" | "config">;
 
 /**
- * Returns `where` with the token to pass on. A server of the target datacenter demands the
- * permissions; other agents leave that to the server that they ask. Rejects with
+ * Returns `where` with the token to forward. A server of the target datacenter checks the
+ * permissions. Other agents leave that to the server that they call. Rejects with
  * `permission-denied`.
  */
 export async function authorizeRequest<Where extends WriteOptions>(

@@ -98,7 +98,7 @@ export interface AgentApi {
    * the result of /v1/status/ready. Takes at most two seconds, and never rejects.
    */
   notReadyReason(): Promise<string | undefined>;
-  /** The latest answer of each provider that the configuration names. */
+  /** The latest result of each auto-join provider in the configuration. */
   discovered(): readonly AutoJoinResult[];
   /** The state of each plugin, in the order in which they start. */
   plugins(): readonly PluginStatus[];

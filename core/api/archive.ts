@@ -7,7 +7,7 @@ import type { ReadMeta } from "./store.ts";
 export interface SnapshotApi {
   /**
    * Rejects with `no-leader` unless `stale` is set, with `no-datacenter`, and with `rate-limited`
-   * if several archives are already being made.
+   * if several archives are already being created.
    */
   save(options: SaveOptions): Promise<SavedSnapshot>;
   /**
@@ -26,8 +26,8 @@ export interface SaveOptions {
   /** Needs acl:write. */
   readonly token?: string;
   /**
-   * Aborted when the caller no longer needs the file. Then `save` stops waiting for a server that
-   * could make it.
+   * Aborted when the caller no longer needs the file. `save` then stops waiting for a server that
+   * could create it.
    */
   readonly cancel?: Cancel;
 }
@@ -48,8 +48,8 @@ export interface RestoreOptions {
 export interface SavedSnapshot {
   readonly meta: ReadMeta;
   /**
-   * The bytes of the file, which are made while they are read. They can be read only once. Throws
-   * if the file cannot be completed, if no piece is taken for a minute, and after an hour.
+   * The bytes of the file, which are generated as they are read. They can be read only once. Throws
+   * if the file cannot be completed, if nothing is read for a minute, and after an hour.
    */
   readonly content: AsyncIterable<Bytes>;
   /**

@@ -42,7 +42,7 @@ function errorCodeOf(result: CommandResult): string | undefined {
   return result.kind === "rejected" ? "rejected" : undefined;
 }
 
-/** The verbs of transactions, so that one search finds a key's writes of both kinds. */
+/** Uses the verbs of transactions, so one search finds both plain and transactional writes. */
 const kvActions: Readonly<Record<KvOp["op"], string>> = {
   set: "set",
   cas: "cas",
@@ -54,7 +54,7 @@ const kvActions: Readonly<Record<KvOp["op"], string>> = {
 };
 
 function targetsOf(command: Command, result: CommandResult | undefined): readonly AuditTarget[] {
-  // The server may give a new record another ID than the command has.
+  // The server may give a new record a different ID than the one in the command.
   const newId = result?.kind === "session" || result?.kind === "stored" ? result.id : undefined;
   switch (command.kind) {
     case "kv": {

@@ -6,15 +6,15 @@ import type { Member } from "./cluster.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 
 /**
- * The settings of Consul 1.8's autopilot, and its judgement of the servers. `datacenter` has the
- * same meaning as in {@link ReadOptions}.
+ * The settings of Consul 1.8's autopilot, and its health evaluation of the servers. `datacenter`
+ * has the same meaning as in {@link ReadOptions}.
  */
 export interface AutopilotApi {
   /** Rejects with `rejected` as long as no leader has written any settings. */
   configuration(options: ReadOptions): Promise<AutopilotRecord>;
   /** Returns false if `index` is given and is not the ModifyIndex of the current settings. */
   configure(settings: AutopilotSettings, options: WriteOptions & { readonly index?: LogIndex }): Promise<boolean>;
-  /** Returns the leader's latest judgement. */
+  /** Returns the leader's latest health evaluation. */
   health(options: WriteOptions): Promise<ClusterHealth>;
 }
 
@@ -24,7 +24,7 @@ export interface ClusterHealth {
   /** The number of voters that can fail before the others lose their majority. */
   readonly failureTolerance: number;
   /**
-   * In the order of the Raft configuration. Undefined if the leader has not judged the servers yet.
+   * In the order of the Raft configuration. Undefined until the leader has evaluated the servers.
    */
   readonly servers: readonly ServerHealth[] | undefined;
 }
@@ -53,7 +53,7 @@ export interface ServerHealth {
   readonly readReplica?: true;
   /** Why the server cannot write to its disk, which makes it unhealthy. Absent if it can. */
   readonly writeFailure?: string;
-  /** Absent if the server does not report its disk. Little space does not make it unhealthy. */
+  /** Absent if the server does not report its disk. Low disk space does not make it unhealthy. */
   readonly disk?: ServerDisk;
   /**
    * The time at which `healthy` last changed. Undefined if the leader has not heard from the

@@ -1,12 +1,10 @@
-/**
- * Answers that an agent caches, for callers that accept an old one (docs/reference/cache.md).
- */
+/** Results that an agent caches, for callers that accept stale data (docs/reference/cache.md). */
 import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
 import type { Millis } from "../types/ids.ts";
 import type { BlockingOptions, CachedResult, ReadMeta, ReadOptions, SharedRead } from "./store.ts";
 
 export interface CacheMeta {
-  /** Whether the answer was there before the question. A read that has waited is no hit. */
+  /** Whether the result was cached before the request. A read that had to wait is not a hit. */
   readonly isHit: boolean;
   /**
    * For a read of the store: 0 while its watch works, and else the time since the watch failed. For
@@ -17,7 +15,7 @@ export interface CacheMeta {
 
 export type AgentCacheResult<Rendered extends object> = CachedResult<Rendered> & CacheMeta;
 
-/** How far an answer of the store or of the cache may be behind the leader. */
+/** How far a result from the store or the cache may be behind the leader. */
 export function stalenessOf(found: { readonly meta: ReadMeta; readonly age?: Millis }): Millis {
   return found.meta.lastContact + (found.age ?? 0);
 }
@@ -29,23 +27,25 @@ export interface ReadResult<Kind extends QueryKind> {
 
 export interface CacheFetchOptions {
   readonly token?: string | undefined;
-  /** A value of this age is loaded again, so 0 always loads. By default any age will do. */
+  /** A value of this age is reloaded, so 0 always reloads. By default any age is accepted. */
   readonly maxAge?: Millis | undefined;
-  /** A value below this age is the answer if loading fails, unless the failure is a denial. */
+  /**
+   * If loading fails, a value below this age is returned instead, unless the failure is a denial.
+   */
   readonly staleIfError?: Millis | undefined;
   /**
-   * Such a value is also the answer once loading has taken this long, and at once from then on
-   * until a load succeeds. By default the caller waits for the outcome.
+   * The stale value is also returned once loading has taken this long, and immediately from then on
+   * until a load succeeds. By default the caller waits for the load.
    */
   readonly waitMax?: Millis | undefined;
 }
 
-/** Callers with different secrets never share what a server has answered. */
+/** The agent's cache. Callers with different secrets never share a server's response. */
 export interface CacheApi {
   /**
-   * Answers from memory, and keeps the answer fresh with one watch. The watch asks with the given
-   * consistency; a server answers for its own datacenter from its catalog, also without a leader.
-   * Rejects as the store does if there is no answer yet, or if the token is denied.
+   * Returns a result from memory, and keeps it fresh with one watch. The watch uses the given
+   * consistency. A server serves its own datacenter from its catalog, even without a leader.
+   * Rejects as the store does if there is no result yet, or if the token is denied.
    */
   read<Kind extends QueryKind>(
     query: QueryOf<Kind>,
@@ -66,8 +66,8 @@ export interface CacheApi {
   sharedNow<Rendered extends object>(key: string, token?: string): AgentCacheResult<Rendered> | undefined;
 
   /**
-   * Reports the first answer and each later one, until the returned function is called. Tries again
-   * after each error. An answer may equal the one before. The callbacks must not throw.
+   * Reports the first result and each later one, until the returned function is called. Retries
+   * after each error. A result may equal the previous one. The callbacks must not throw.
    */
   follow<Kind extends QueryKind>(
     query: QueryOf<Kind>,
@@ -77,8 +77,8 @@ export interface CacheApi {
   ): () => void;
 
   /**
-   * Keeps plain data that no watch can follow. Callers that ask at the same time share one `load`,
-   * which therefore must not end with the request of one of them.
+   * Caches plain data that cannot be watched. Concurrent callers share one `load`, which therefore
+   * must not be cancelled together with the request of one of them.
    */
   fetch<Value>(
     key: string,

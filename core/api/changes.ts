@@ -52,7 +52,7 @@ export interface ChangeReadContext<Rendered extends object> {
   readonly render: (items: Iterable<ResultItemOf<"changes"> | undefined>) => Steps<Rendered>;
 }
 
-/** A streaming reader gets an answer at least this often, so proxies keep its connection open. */
+/** A streaming reader gets a response at least this often, so proxies keep its connection open. */
 const heartbeat: Millis = 15_000;
 const retryFirst: Millis = 100;
 const retryMax: Millis = 2000;
@@ -74,7 +74,7 @@ export async function readChanges<Rendered extends object>(
   if (start === "state") return readBatch(reader, { resets: true });
   let result = await readBatch(reader, { after: start });
   if (result.meta.index < start.index) {
-    // A lease would not do: a follower may have applied an entry before the leader has.
+    // A lease read is not enough, because a follower may apply an entry before the leader does.
     const certain = { ...reader, options: { ...reader.options, consistency: "consistent" } } as const;
     result = await readBatch(certain, { after: start });
     if (result.meta.index < start.index) return readBatch(certain, { resets: true });
@@ -96,7 +96,7 @@ async function waitForChanges<Rendered extends object>(
   return { meta: { ...meta, index: Math.max(meta.index, cursor.index) }, ...batch };
 }
 
-/** `request` is the read that has led to the batch, for `readAsStream`. */
+/** `request` is the read that produced the batch, for `readAsStream`. */
 export type ChangeBatch<Rendered extends object> = CachedResult<Rendered> & { readonly request: SharedRead<"changes", Rendered> };
 
 async function readBatch<Rendered extends object>(
@@ -117,16 +117,16 @@ async function readBatch<Rendered extends object>(
 }
 
 /**
- * Waits for the answer after `cursor`. Like a blocking query, it outlasts an election, and rejects
- * if no current server can be reached. Undefined if the reader was cancelled or the agent has
- * stopped.
+ * Waits for the next batch after `cursor`. Like a blocking query, it keeps waiting through an
+ * election, and rejects if no up-to-date server can be reached. Resolves with undefined if the
+ * reader was cancelled or the agent has stopped.
  */
 export async function nextChanges<Rendered extends object>(
   reader: ChangeReadContext<Rendered>,
   cursor: Cursor,
   clock: Pick<Clock, "after">,
 ): Promise<ChangeBatch<Rendered> | undefined> {
-  // A read that does not block may fail before an election has ended, so it gets a second chance.
+  // A non-blocking read may fail before an election is over, so it is retried once.
   let mayRetry = true;
   const backoff = new Backoff({ min: retryFirst, max: retryMax });
   while (!reader.cancel.aborted) {
@@ -172,7 +172,7 @@ export function iterateChanges(
   const all = followed(reader, first, clock, end);
   return {
     next: () => all.next(),
-    // A generator would return only after the `next` that still waits.
+    // A generator's `return` would wait for the pending `next`.
     return() {
       end();
       return all.return(undefined);

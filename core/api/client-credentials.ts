@@ -61,7 +61,10 @@ export async function readTlsSettings(source: SettingSource): Promise<ClientTlsS
   };
 }
 
-/** In a handshake, each runtime would report a wrong pair in other words, and without the files. */
+/**
+ * Validates the pair here, because in a handshake each runtime would report a mismatch in different
+ * words, and without the file names.
+ */
 async function readPair(
   source: SettingSource,
   { certificate, key }: { readonly certificate: string; readonly key: string },

@@ -27,7 +27,7 @@ export interface RaftPeer {
   readonly lastIndex?: LogIndex;
 }
 
-/** Those servers of one datacenter whose coordinates gossip knows. */
+/** The servers of one datacenter whose coordinates are known through gossip. */
 export interface DatacenterCoordinates {
   readonly datacenter: string;
   /** Always "wan". */
@@ -106,6 +106,6 @@ export interface ClusterApi {
 export interface InternalClusterApi extends ClusterApi {
   /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
   address(listener: string): ListenAddress | undefined;
-  /** Does the same as `join`, but writes nothing to the log. For callers that try often. */
+  /** Like `join`, but logs nothing. For callers that retry often. */
   joinQuietly(addresses: readonly string[], pool: "lan" | "wan"): Promise<number>;
 }

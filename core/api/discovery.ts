@@ -1,4 +1,4 @@
-/** Finding other agents by a provider. The agent knows none of them: see plugins/auto-join. */
+/** Finding other agents through a provider. The providers themselves are in plugins/auto-join. */
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis } from "../types/ids.ts";
 
@@ -6,19 +6,19 @@ import type { EpochMillis } from "../types/ids.ts";
 export interface AutoJoinSource {
   /** Resolves with at least one address, or rejects, within a bounded time. */
   find(cancel: Cancel): Promise<readonly string[]>;
-  /** Calls `changed` whenever `find` may have a new answer, until it is cancelled. Never throws. */
+  /** Calls `changed` whenever `find` may have a new result, until it is cancelled. Never throws. */
   watch(changed: () => void, cancel: Cancel): void;
 }
 
 export type AutoJoinSourceFactory = (entry: string, pool: "lan" | "wan") => AutoJoinSource;
 
-/** The latest answer of a source. */
+/** The latest result of a source. */
 export interface AutoJoinResult {
   readonly pool: "lan" | "wan";
   readonly provider: string;
   readonly at: EpochMillis;
-  /** From the last answer that had any. */
+  /** The addresses from the last result that had any. */
   readonly addresses: readonly string[];
-  /** "" if the latest answer had addresses. */
+  /** "" if the latest result had addresses. */
   readonly error: string;
 }

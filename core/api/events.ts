@@ -33,15 +33,18 @@ export interface EventsApi {
    */
   fire(event: EventToFire, where?: { readonly datacenter?: string; readonly token?: string }): Promise<UserEvent>;
   /**
-   * The latest 256 events that concern this agent, oldest first. Every new event makes a new list;
-   * the old one never changes.
+   * The latest 256 events that concern this agent, oldest first. Every new event creates a new
+   * list, so a returned list never changes.
    */
   list(): readonly UserEvent[];
   /**
-   * Calls `follower` after each event that concerns this agent. The returned function ends that.
+   * Calls `follower` after each event that concerns this agent. Returns a function to unsubscribe.
    */
   follow(follower: () => void): () => void;
 }
 
-/** The name of the events by which `consul exec` asks agents to look for work. No list has them. */
+/**
+ * The name of the events with which `consul exec` tells agents to look for work. They are not
+ * listed.
+ */
 export const remoteExecEvent = "_rexec";

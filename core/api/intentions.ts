@@ -12,7 +12,7 @@ export interface IdAndTimeSource {
   readonly crypto: Crypto;
 }
 
-/** Real agents compare the whole text. */
+/** Consul's agents compare the whole text. */
 export const intentionNotFoundText = "Intention not found";
 
 /** Throws `rejected`, as all functions here do. */
@@ -41,7 +41,7 @@ export function checkSourceType(type: string): void {
   if (type !== "consul") throw rejected(`unsupported SourceType: ${goQuote(type)}`);
 }
 
-/** Consul's text if `id` is no UUID. */
+/** Returns Consul's error text if `id` is not a UUID. */
 export function validateIntentionId(id: string): string | undefined {
   const error = validateLookupId(id);
   return error && `failed intention lookup: index error: ${error}`;

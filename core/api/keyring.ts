@@ -4,8 +4,8 @@ import type { StringMap } from "../types/json.ts";
 /** Manages the keys on every member of every pool (core/agent/members/keyring.ts). */
 export interface KeyringApi {
   /**
-   * Returns one answer for each pool, that of the WAN pool first. Rejects with `no-datacenter` if
-   * another datacenter does not answer, and with `rejected` if this agent has no pools.
+   * Returns one response for each pool, the WAN pool's first. Rejects with `no-datacenter` if
+   * another datacenter does not respond, and with `rejected` if this agent has no pools.
    */
   run(request: KeyringRequest): Promise<readonly KeyringResponse[]>;
 }
@@ -14,7 +14,7 @@ export interface KeyringRequest {
   readonly operation: "list" | "install" | "use" | "remove";
   /** Encoded in base64. The operation "list" ignores it. */
   readonly key: string;
-  /** Each member sends its answer through this many other members as well. 0 to 5. */
+  /** Each member also relays its response through this many other members. 0 to 5. */
   readonly relayFactor: number;
   /** Asks only the LAN pool of this datacenter. For the operation "list". */
   readonly localOnly: boolean;
@@ -27,18 +27,18 @@ export interface KeyringRequest {
   readonly token?: string;
 }
 
-/** The answers of the members of one pool. */
+/** The responses of the members of one pool. */
 export interface KeyringResponse {
   readonly wan: boolean;
   readonly datacenter: string;
   readonly segment: string;
-  /** By member, its error or its message. */
+  /** Each member's error or message, keyed by member name. */
   readonly messages: StringMap;
-  /** By key in base64, the number of members that have the key. */
+  /** The number of members that have each key, keyed by the key in base64. */
   readonly keys: Readonly<Record<string, number>>;
   readonly primaryKeys: Readonly<Record<string, number>>;
   /** The number of members that were asked. */
   readonly nodes: number;
-  /** "" if all members did what was asked. Otherwise Serf's text. */
+  /** "" if all members succeeded. Otherwise Serf's error text. */
   readonly error: string;
 }

@@ -16,7 +16,10 @@ import { type PermissionGuard, unknownIdError } from "./local.ts";
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";
 
-/** Checks permissions now, so unauthorized callers do not queue, and again through the result. */
+/**
+ * Checks permissions now, so that unauthorized callers are not queued. The returned guard checks
+ * them again.
+ */
 export function createPermissionGuard(
   { acl, config }: Pick<AgentApi, "acl" | "config">,
   caller: Caller,
@@ -30,8 +33,8 @@ export function createPermissionGuard(
 }
 
 /**
- * Settles as `deregistration` does. A caller takes `not-found` for the success of its earlier
- * attempt, so that error waits until the removal is on the disk and in the catalog.
+ * Settles as `deregistration` does. A caller treats `not-found` as the success of its earlier
+ * attempt, so that error is delayed until the removal is on disk and in the catalog.
  */
 export function confirmDeregistration<Value>(
   { local }: Holder,
@@ -85,7 +88,10 @@ export function permissionsToRegisterCheck(holder: Holder, check: CheckDefinitio
   return [toWriteOwner(holder, check.serviceId), ...toTakeCheckId(holder, ids), ...toAlias(holder, check)];
 }
 
-/** An alias quotes the checks of its target. The servers test the token only for another node. */
+/**
+ * An alias exposes the output of its target's checks. The servers check the token only if the
+ * target is on another node.
+ */
 function toAlias(holder: Holder, { aliasNode, aliasService }: CheckDefinition): readonly Permission[] {
   const isLocal = aliasNode === "" || sameName(aliasNode, holder.config.nodeName);
   return isLocal && holder.local.services.has(aliasService) ? [permissionForLocalService(holder, "read", aliasService)] : [];

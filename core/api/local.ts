@@ -29,7 +29,7 @@ export interface LocalCheck extends RegistrationTokenSource {
   readonly inSync: boolean;
 }
 
-/** The past and the future of a check, as its agent knows them. Times are by that agent's clock. */
+/** A check's past and planned runs, as its agent knows them. Times are on that agent's clock. */
 export interface CheckRunReport {
   readonly checkId: string;
   readonly status: string;
@@ -41,7 +41,7 @@ export interface CheckRunReport {
   readonly lastRun: EpochMillis | undefined;
   /** Undefined during a run, and for a check that does not run. */
   readonly nextRun: EpochMillis | undefined;
-  /** The output of the run that was asked for, or else the beginning of the latest output. */
+  /** The output of the requested run, or else the beginning of the latest output. */
   readonly output?: string;
   /** Holds no secrets. Fields that do not apply are "" or 0. */
   readonly definition: {
@@ -56,8 +56,8 @@ export interface CheckRunReport {
 }
 
 /**
- * Throws to refuse a change. It is called when the change has its turn, because those that wait
- * before it may give an ID to another owner.
+ * Throws to reject a change. It is called just before the change is applied, because changes queued
+ * earlier may give an ID to another owner.
  */
 export type PermissionGuard = () => void;
 
@@ -72,9 +72,9 @@ export type PermissionGuard = () => void;
 export interface LocalApi {
   readonly services: ReadonlyMap<string, LocalService>;
   readonly checks: ReadonlyMap<string, LocalCheck>;
-  /** Grows with each change, so that a cached answer can be recognized as outdated. */
+  /** Increases with each change, so that a cached result can be recognized as outdated. */
   readonly version: number;
-  /** Calls `follower` after each change. The returned function ends that. */
+  /** Calls `follower` after each change. Returns a function to unsubscribe. */
   follow(follower: () => void): () => void;
 
   /** Rejects with `bad-request`, or with `rejected` and Consul's text. */
@@ -86,29 +86,29 @@ export interface LocalApi {
   registerCheck(definition: CheckDefinition, permit?: PermissionGuard): Promise<void>;
   deregisterCheck(id: string, permit?: PermissionGuard): Promise<void>;
   /**
-   * Resolves as an earlier deregistration of this ID would now, and at once if there was none. Call
-   * it before you report an ID as unknown to somebody who wants it removed.
+   * Waits for an earlier deregistration of this ID to complete, and resolves at once if there was
+   * none. Call it before you report an ID as unknown to a caller that wants it removed.
    */
   awaitRemoval(kind: "service" | "check", id: string): Promise<void>;
   /** Rejects with `rejected` and the text `CheckID "x" does not have associated TTL`. */
   updateTtl(checkId: string, status: "passing" | "warning" | "critical", output: string): Promise<void>;
   /**
-   * Returns false if there is no such service. `token` sends the maintenance to the catalog. The
-   * default is the token of the service, and for the node the agent's.
+   * Returns false if there is no such service. `token` is used to sync the maintenance check to the
+   * catalog. It defaults to the service's token, and for the node to the agent's token.
    */
   setServiceMaintenance(id: string, enable: boolean, reason: string, token?: string, permit?: PermissionGuard): Promise<boolean>;
   setNodeMaintenance(enable: boolean, reason: string, token?: string): Promise<void>;
   /** Throws `not-found`. */
   checkRuns(checkId: string): CheckRunReport;
   /**
-   * Runs a check now, or a second after its last run, and resolves with the result. A run that is
-   * under way takes the place of a new one. Rejects with `not-found`, with `bad-request` for a
-   * check that does not run, and with `timeout`.
+   * Runs a check now, or a second after its last run, and resolves with the result. If a run is in
+   * progress, its result is used instead. Rejects with `not-found`, with `bad-request` for a check
+   * that does not run, and with `timeout`.
    */
   runCheck(checkId: string): Promise<CheckRunReport>;
 }
 
-/** Consul 1.8 ignores an unknown ID, or answers 500. Later versions answer as this does. */
+/** Consul 1.8 ignores an unknown ID, or responds with 500. Later versions return this error. */
 export function unknownIdError(kind: "service" | "check", id: string): AgentError {
   const hint = `Ensure that the ${kind} ID is passed, not the ${kind} name.`;
   return new AgentError("not-found", { message: `Unknown ${kind} ID ${goQuote(id)}. ${hint}` });

@@ -44,7 +44,7 @@ export interface ExecuteResponse {
   readonly result: {
     readonly service: string;
     readonly instances: readonly CheckServiceNode[];
-    /** True if the order is known to be mere chance, so that a cache may draw another one. */
+    /** True if the order is known to be random, so that a cache may shuffle the result again. */
     readonly isShuffled: boolean;
     readonly dnsTtl: string;
     /** The last datacenter that answered. */
@@ -54,7 +54,7 @@ export interface ExecuteResponse {
   };
 }
 
-/** The key for `cache.fetch`. Unlike Consul's, it has all that the order depends on. */
+/** The key for `cache.fetch`. Unlike Consul's, it includes everything that affects the order. */
 export function executionCacheKey(execution: ExecuteRequest, { datacenter = "" }: ReadOptions): string {
   return `prepared query ${JSON.stringify([execution, datacenter])}`;
 }
@@ -65,7 +65,7 @@ export function requirePreparedQuery(result: QueryResults["preparedQuery"]): Pre
   return requireVisible(result);
 }
 
-/** Throws `rejected` if `id` is no UUID. */
+/** Throws `rejected` if `id` is not a UUID. */
 export function preparedQueryLookup(id: string): QueryOf<"preparedQuery"> {
   checkId(id, "");
   return { kind: "preparedQuery", id };

@@ -21,7 +21,7 @@ export function readCacheKey(query: Query, options: ReadOptions, renderKey: read
   return key;
 }
 
-/** Sets the reads of one token apart from those of all others. */
+/** Scopes a key to one token, so that its reads are not shared with other tokens. */
 export function tokenScopedCacheKey(key: string, token = ""): string {
   return token === "" ? key : `#${token.length}:${token}${key}`;
 }

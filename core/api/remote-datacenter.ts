@@ -27,7 +27,7 @@ export async function tokenForRemote(resolver: Resolving, secret = ""): Promise<
   }
 }
 
-/** Directs a global command for this datacenter to the primary one. */
+/** Redirects a global command from this datacenter to the primary datacenter. */
 export function routeGlobalWrite(
   command: Command,
   options: WriteOptions,

@@ -1,10 +1,10 @@
-/** Repairs at the agent that owns a service or a check, asked for at any other agent. */
+/** Repairs that are requested at any agent, and run at the agent that owns the service or check. */
 import type { CheckRunReport } from "./local.ts";
 import type { WriteOptions } from "./store.ts";
 
 /**
- * All that one agent can ask of another. Nothing here registers or defines anything. Each name is
- * the path below /v1/agent/ that does the same at the owner itself.
+ * The only operations that one agent can request from another. None of them registers or defines
+ * anything. Each name is the path below /v1/agent/ that does the same at the owner itself.
  */
 export const repairKinds = ["check/runs", "check/run", "service/maintenance", "service/deregister", "maintenance"] as const;
 
@@ -13,7 +13,7 @@ export interface Repair {
   readonly node: string;
   /** The ID of the check or the service. "" for the maintenance of a node. */
   readonly id: string;
-  /** These two are for maintenance. */
+  /** This field and the next are used only for maintenance. */
   readonly enable?: boolean;
   readonly reason?: string;
   /**

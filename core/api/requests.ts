@@ -29,7 +29,7 @@ export interface FinishedRequest extends Pick<AuditEvent, "protocol" | "operatio
   /** Undefined after a success, and "permission-denied" after a denial. */
   readonly errorCode: string | undefined;
   readonly datacenter?: string | undefined;
-  /** Without secrets. */
+  /** The request path, without secrets. */
   readonly path?: string;
   readonly status?: number;
   readonly userAgent?: string | undefined;
@@ -37,7 +37,7 @@ export interface FinishedRequest extends Pick<AuditEvent, "protocol" | "operatio
 
 /** Each list has the highest count first. At high rates, the counts are estimates. */
 export interface BusiestCallers {
-  /** The length of the time that the counts cover. It ends now. */
+  /** The length of the period that the counts cover, up to now. */
   readonly period: Millis;
   readonly requests: number;
   readonly sources: readonly { readonly address: string; readonly nodes: readonly string[]; readonly requests: number }[];

@@ -21,11 +21,14 @@ export const logShareBytesMin = mebibyte;
 export const logBytesMin = logOverheadBytes + logSharesMax * logShareBytesMin;
 
 export interface ServerRequirements {
-  /** With less, the leader refuses writes that add data. */
+  /** With less memory than this, the leader rejects writes that add data. */
   readonly memoryMin: MemorySizes;
-  /** With less, servers warn. */
+  /** With less memory than this, servers raise a warning. */
   readonly memoryAdvised: MemorySizes;
-  /** The room for the Raft log and the snapshots. With less, the leader refuses those writes. */
+  /**
+   * The disk space for the Raft log and snapshots. With less, the leader rejects writes that add
+   * data.
+   */
   readonly diskBytes: number;
 }
 

@@ -20,8 +20,8 @@ export type Consistency = "default" | "consistent" | "stale";
 export interface ReadOptions {
   readonly consistency: Consistency;
   /**
-   * "" and undefined mean this agent's own datacenter. Another one that cannot be reached rejects
-   * with `no-datacenter`.
+   * "" and undefined mean this agent's own datacenter. If another datacenter cannot be reached, the
+   * call rejects with `no-datacenter`.
    */
   readonly datacenter?: string;
   readonly token?: string;
@@ -85,7 +85,7 @@ export interface ReadMeta {
   readonly isStale?: true;
 }
 
-/** A server whose state was last known to be current this long ago is behind. */
+/** A server counts as behind if its state was last known to be current this long ago. */
 export const behindAfter: Millis = 3000;
 
 /**
@@ -183,7 +183,9 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
 }
 
 export interface StreamOptions<Item> {
-  /** Of the read that was too large. A server of Consul tells the index only after the list. */
+  /**
+   * The metadata of the read that was too large. Consul's servers send the index after the list.
+   */
   readonly earlier: ReadMeta;
   /** Adds pieces to `out`, and yields as {@link SharedRead.renderLong} does. */
   encode(
@@ -195,7 +197,7 @@ export interface StreamOptions<Item> {
 
 /** The catalog as readers with certain permissions see it. The methods are those of the catalog. */
 export interface FilteredCatalog {
-  /** Sets the keys of its shared reads apart from all others. */
+  /** Separates the keys of this view's shared reads from all others. */
   readonly keyPrefix: string;
   evaluate<Kind extends QueryKind>(query: QueryOf<Kind>): Evaluation<QueryResults[Kind]>;
   isLong(query: Query): boolean;
@@ -213,7 +215,7 @@ export function withFilteredFlag(isFiltered: boolean | undefined, meta: ReadMeta
   return isFiltered === true ? { ...meta, isFiltered } : meta;
 }
 
-/** The time for which a read waits if it asks for `wait`, before any is added at random. */
+/** Returns how long a read that requests `wait` blocks, before jitter is added. */
 export function effectiveWait(
   config: { readonly defaultQueryTime: Millis; readonly maxQueryTime: Millis },
   wait: Millis,

@@ -85,7 +85,7 @@ export class LruCache<Key extends string | number, Value> {
     return this.#a1in.bytes + this.#am.bytes;
   }
 
-  /** Counts as a use. */
+  /** Marks the entry as recently used. */
   get(key: Key): Value | undefined {
     const link = this.#links.get(key);
     if (link?.queue === this.#am) this.#move(link, this.#am);

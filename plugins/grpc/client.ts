@@ -1,4 +1,4 @@
-/** The calls of a client agent. */
+/** The gRPC calls that a client agent makes. */
 import { firstByte, type Http2, type Http2Stream, type WriteOptions } from "../../core/agent/internal.ts";
 import {
   AgentError,
@@ -29,7 +29,7 @@ const errorCodes: readonly (readonly [text: string, code: ErrorCode])[] = [
   ["No cluster leader", "no-leader"],
 ];
 
-/** Calls a method with one answer, on a connection of its own. Rejects with the server's text. */
+/** Makes a unary call on a new connection. Rejects with the server's error text. */
 export async function callUnary(dialer: Dialer, path: string, request: Bytes, options: WriteOptions): Promise<Bytes> {
   const { token = "", cancel } = options;
   const connection = await dialer.connect();
@@ -52,7 +52,7 @@ async function readResponse(stream: Http2Stream): Promise<Bytes> {
   try {
     for await (const message of messagesOf(stream, responseBytesMax)) response = message;
   } catch (error) {
-    // The status may have arrived before the end, and says more.
+    // The status may have arrived before the connection closed, and is more informative.
     if (!hasErrorCode(error, "connection-closed")) throw error;
   }
   const status = headerValue(stream.headers, "grpc-status");

@@ -20,16 +20,16 @@ export interface Status {
 
 export const ok: Status = { code: statusCodes.ok, message: "" };
 
-/** A call with one request. An error that it throws becomes the status, with its text. */
+/** Handles a call with one request. An error that it throws becomes the status and its message. */
 export type GrpcMethodHandler = (call: Call) => Promise<Status>;
 
 export interface Call {
   readonly request: Bytes;
   /** "" if there is no such header. */
   header(name: string): string;
-  /** Aborted when the client cancels the call, or is gone. */
+  /** Aborted when the client cancels the call or disconnects. */
   readonly cancel: Cancel;
-  /** The token of the call's header. A method whose request has the token replaces it. */
+  /** The token from the call's header. A method whose request message has a token replaces it. */
   token: string;
   /** Sends {@link frameMessage} messages, and waits while the client does not read. */
   send(frames: Bytes, headers?: Http2Headers): Promise<void>;
@@ -37,7 +37,7 @@ export interface Call {
 
 export const contentType = "application/grpc";
 export const tokenHeader = "x-consul-token";
-/** A flag for compression, and the length. */
+/** The message prefix: a compression flag and the length. */
 const prefixBytes = 5;
 
 export function frameMessage(message: Bytes): Bytes {

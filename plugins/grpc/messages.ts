@@ -4,7 +4,7 @@ import type { MessageDescriptor, ProtoFieldType } from "./protobuf.ts";
 const strings: ProtoFieldType = { list: "string" };
 const stringMap: ProtoFieldType = { map: "string" };
 const raftIndex = ["RaftIndex", { embedded: { 1: ["CreateIndex", "uint64"], 2: ["ModifyIndex", "uint64"] } }] as const;
-/** It is empty outside Consul Enterprise. An agent that gets a service without it crashes. */
+/** Always empty outside Consul Enterprise, but a Consul agent crashes on a service without it. */
 const enterpriseMeta = ["EnterpriseMeta", { required: {} }] as const;
 const locality = ["Locality", { optional: { 1: ["Region", "string"], 2: ["Zone", "string"] } }] as const;
 const meshGateway = ["MeshGateway", { required: { 1: ["Mode", "string"] } }] as const;
@@ -159,7 +159,7 @@ export const serviceHealthDescriptor: MessageDescriptor = {
 };
 export const healthEventOpCodes = { register: 0, deregister: 1 } as const;
 
-/** Its parts are encoded apart, so that many events can share them. */
+/** An event's parts are encoded separately, so that many events can share them. */
 export const eventDescriptor: MessageDescriptor = {
   1: ["Index", "uint64"],
   2: ["EndOfSnapshot", "bool"],
@@ -178,7 +178,7 @@ export const subscribeRequest: MessageDescriptor = {
   7: ["Partition", "string"],
   8: ["PeerName", "string"],
   9: ["WildcardSubject", "bool"],
-  // It replaces the fields of the same names, which agents before 1.13 send.
+  // This field replaces the fields of the same names, which agents before 1.13 send.
   10: [
     "NamedSubject",
     { embedded: { 1: ["Key", "string"], 2: ["Namespace", "string"], 3: ["Partition", "string"], 4: ["PeerName", "string"] } },
@@ -191,5 +191,5 @@ export const transferLeaderResponse: MessageDescriptor = { 1: ["Success", "bool"
 
 /** The name is that of a service or of a peering. */
 export const peeringRequest: MessageDescriptor = { 1: ["Name", "string"] };
-/** Agents before 1.16 read the index from the answers about trust bundles, not from a header. */
+/** Agents before 1.16 read the index from the trust bundle responses, not from a header. */
 export const trustBundleResponse: MessageDescriptor = { 1: ["Index", "uint64"] };

@@ -39,7 +39,7 @@ class OpenCount {
     this.#gauge = gauge;
   }
 
-  /** Counts one as open until `ended` settles. */
+  /** Counts a connection or stream as open until `ended` settles. */
   track<Result>(ended: Promise<Result>): Promise<Result> {
     this.#opened.add(1);
     this.#open++;

@@ -1,6 +1,6 @@
 /**
- * Cluster peering is left out, but an agent of Consul asks about it for each sidecar, again and
- * again. So these methods say that there is nothing, and block like queries that never change.
+ * Cluster peering is not supported, but Consul's agents keep querying it for each sidecar. These
+ * methods return empty results, and block like queries whose result never changes.
  */
 import {
   type AclApi,
@@ -33,7 +33,7 @@ interface PeeringOptions {
   readonly store: Pick<ServerContext["store"], "hasLeader">;
 }
 
-/** The permission that a caller needs, given the name in its request. Undefined if it has it. */
+/** Returns the permission that the caller lacks for the name in its request, or undefined. */
 type Needs = (name: string, caller: Caller) => Permission | undefined;
 
 const index = 1;
@@ -85,7 +85,7 @@ function unchanging(options: PeeringOptions, needs: Needs, response: Bytes): Grp
   };
 }
 
-/** As for every blocking query, up to a sixteenth is added, so that callers drift apart. */
+/** As for every blocking query, up to a sixteenth is added as jitter, to spread out callers. */
 function waitFor(call: Call, { agent, random }: PeeringOptions): Millis {
   const minIndex = call.header("min-query-index") || "0";
   const requestedWait = parseDuration(call.header("max-query-time") || "0");

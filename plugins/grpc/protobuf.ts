@@ -1,6 +1,6 @@
 /**
- * Protocol Buffers by tables. Both directions use the structs of the msgpack RPC, whose fields have
- * the same names. So records need no second set of encoders and decoders.
+ * Table-driven Protocol Buffers. Both directions use the structs of the msgpack RPC, whose fields
+ * have the same names, so records need no second set of encoders and decoders.
  */
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { depthMax, type Encodable, Fields, Float, Malformed, type Struct, type Value } from "../../core/agent/internal.ts";
@@ -17,14 +17,14 @@ export type ProtoFieldType =
   | "duration" //  google.protobuf.Duration; nanoseconds in the struct
   | "object" //    google.protobuf.Struct; free-form data
   | "encoded" //   a message that is given and returned as bytes
-  /** Written even if the struct lacks it, because Consul's agents do not look for nil. */
+  /** Written even if the struct lacks it, because Consul's agents do not check for nil. */
   | { readonly required: MessageDescriptor }
   | { readonly optional: MessageDescriptor }
-  /** The struct has these fields among its own. */
+  /** These fields are inlined in the enclosing struct. */
   | { readonly embedded: MessageDescriptor }
   /** A message whose only field, number 1, is the value. */
   | { readonly wrapped: ProtoFieldType }
-  /** Not of numbers, which would be packed. */
+  /** A repeated field. Numbers are not supported, because they would be packed. */
   | { readonly list: ProtoFieldType }
   /** The keys are strings. */
   | { readonly map: ProtoFieldType };
@@ -67,7 +67,7 @@ function write(number: number, type: ProtoFieldType, value: Encodable): void {
   if (type === "string") writer.tag(number, WireType.LengthDelimited).string(value as string);
   else if (type === "encoded") writer.tag(number, WireType.LengthDelimited).bytes(value as Bytes);
   else if (type === "bool") writer.tag(number, WireType.Varint).bool(value === true);
-  // Go cuts a larger number off, too.
+  // Go also truncates a larger number.
   else if (type === "int32") writer.tag(number, WireType.Varint).int32(Number(value) | 0);
   else if (type === "uint64") writer.tag(number, WireType.Varint).uint64(value as number);
   else if (type === "duration") nested(number, () => writeDuration(BigInt(value as number | bigint)));

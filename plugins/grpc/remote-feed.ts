@@ -1,6 +1,6 @@
 /**
- * Fills a feed from another datacenter, by blocking queries. Servers of every version answer those,
- * and they share the connection and the failover of all other calls to that datacenter.
+ * Fills a feed from another datacenter with blocking queries. Servers of every version support
+ * them, and they share the connection and the failover of all other calls to that datacenter.
  */
 import {
   type CheckServiceNode,
@@ -15,7 +15,9 @@ import {
 } from "../../core/agent/internal.ts";
 import type { StoreApi } from "../../core/plugin/mod.ts";
 
-/** Runs until the feed ends. The other datacenter checks the token. Rejects with its errors. */
+/**
+ * Runs until the feed is closed. The other datacenter checks the token. Rejects with its errors.
+ */
 export async function fillFromRemote(
   feed: ServiceHealthFeed,
   subject: SubscriptionKey,

@@ -34,12 +34,15 @@ import { peeringStubMethods } from "./peering.ts";
 import { subscribeMethod, subscribePath } from "./subscribe.ts";
 import { transferLeaderMethod, transferLeaderPath } from "./transfer-leader.ts";
 
-/** A client has one for each watched service. The memory for connections limits their total. */
+/** A client has one call per watched service. The connection memory budget limits the total. */
 const callsPerConnectionMax = 16_384;
 /** A request has a few names and a token. */
 const requestBytesMax = 4096;
 const headerBytesMax = 8192;
-/** For the headers and the message of a request, and for the client to read the status. */
+/**
+ * The time limit for receiving a request's headers and message, and for the client to read the
+ * status.
+ */
 const exchangeTimeout: Millis = 10_000;
 const statusTextLengthMax = 1024;
 
@@ -60,7 +63,9 @@ type Context = InternalContext<undefined> & {
   readonly metrics: GrpcMetrics;
 };
 
-/** Returns the function that serves a connection. It rejects if the client breaks a rule. */
+/**
+ * Returns the function that serves a connection. It rejects if the client violates the protocol.
+ */
 export function grpcConnectionHandler(context: Context): (connection: ByteStream) => Promise<void> {
   const { agent, rpc, server, http2, metrics, runtime } = context;
   const { clock, random } = runtime;
@@ -118,7 +123,7 @@ export function grpcConnectionHandler(context: Context): (connection: ByteStream
     }).catch(statusOf);
     const trailers = ["grpc-status", String(status.code), "grpc-message", percentEncoded(status.message)];
     if (sending === undefined) stream.respond([...responseHeaders, ...trailers], "nothing");
-    // A method may end while a message is half sent.
+    // A method may finish while a message is half sent.
     await withTimeout(
       clock,
       exchangeTimeout,

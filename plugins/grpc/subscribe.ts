@@ -53,7 +53,7 @@ const statuses: Readonly<Record<CloseReason, Status>> = {
     code: statusCodes.aborted,
     message: "The subscription was closed, because the permissions of its token have changed",
   },
-  // With this code, unlike "aborted", a client keeps its instances while it asks again.
+  // With this code, unlike "aborted", a client keeps its instances while it resubscribes.
   "too-slow": { code: statusCodes.resourceExhausted, message: "The subscription was closed, because it was read too slowly" },
   "no-leader": { code: statusCodes.unavailable, message: "No cluster leader" },
   hidden: { code: statusCodes.unknown, message: "Permission denied" },
@@ -72,7 +72,7 @@ const encoding: ChangeEncoding = {
     }),
 };
 
-/** The frames of an update, which all subscribers share who see all of it. */
+/** The frames of an update, shared by all subscribers that may see the whole update. */
 const framesOfUpdate = new WeakMap<readonly InstanceChange[], readonly Bytes[]>();
 
 export function subscribeMethod({ clock, acl, datacenter: own, server }: SubscribeOptions): GrpcMethodHandler {
@@ -95,19 +95,19 @@ export function subscribeMethod({ clock, acl, datacenter: own, server }: Subscri
       );
       return statuses[closeReason];
     }
-    // A server that has just started must not say that a service is empty. And one that lags must
-    // not take a client back behind what another server has told it.
-    // Without a leader, a client that has nothing still gets the last state, as for a stale read.
+    // A server that has just started must not report a service as empty, and a lagging server must
+    // not give a client an older state than another server did. Without a leader, a client that has
+    // no state yet still gets the last known state, as for a stale read.
     const mustCatchUp = index > server.catalog.lastIndex || (server.lag.isBehind && (index > 0 || server.store.hasLeader()));
     await server.store.fresh(mustCatchUp ? "default" : "stale", call.cancel);
     const closeReason = await subscriptions.serve(subject, await acl.resolve(token, call.cancel), writer);
-    // A token that is gone gets its own error.
+    // If the token no longer exists, this throws the matching error.
     if (closeReason === "permissions-changed") await acl.resolve(token, call.cancel);
     return statuses[closeReason];
   };
 }
 
-/** `hasState` is true if the client has instances from before, which it must forget. */
+/** `hasState` is true if the client has instances from an earlier stream, which it must discard. */
 function writerOf(call: Call, hasState: boolean): EventWriter {
   const first = hasState ? [frameMessage(encodeMessage(eventDescriptor, { NewSnapshotToFollow: true }))] : [];
   const send = async (instances: readonly InstanceChange[], index: LogIndex, last: readonly Bytes[]): Promise<void> => {
@@ -132,8 +132,9 @@ function eventOf(index: LogIndex, { payload }: InstanceChange): Bytes {
 }
 
 /**
- * One event, or a batch, which the client applies at once. If that would be too large, only its
- * last part has the new index. So the client wakes its readers when it has all parts.
+ * Yields one event, or a batch, which the client applies at once. A batch that is too large is
+ * split, and only its last part has the new index, so the client wakes its readers only when it has
+ * all parts.
  */
 function* framesOf(changes: readonly InstanceChange[], before: LogIndex, index: LogIndex): Generator<Bytes> {
   for (const { batch, isLast } of batchesOf(changes, batchBytesMax)) {

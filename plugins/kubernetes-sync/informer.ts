@@ -28,7 +28,7 @@ import { namespaceOf } from "./queue.ts";
 
 const retryFirst: Millis = 500;
 const retryMax: Millis = 15_000;
-/** A proxy may end every watch at once. */
+/** The minimum time between watches, because a proxy may close every watch immediately. */
 const watchSpacingMin: Millis = 1000;
 /** All namespaces together may have this many times the quota of one. */
 const quotasMax = 2;
@@ -79,14 +79,14 @@ interface Copy<Item> {
 interface Watch {
   readonly cancel: CancelSource;
   isCurrent: boolean;
-  /** Why it is not current, unless it has only just begun. */
+  /** Why the watch is not up to date. Undefined if it is, or if it has only just started. */
   failure?: string | undefined;
 }
 
 export class Informer<Item extends Cached> {
   readonly #options: InformerOptions<Item>;
   readonly #copies = new Map<string, Copy<Item>>();
-  /** By namespace, or under undefined for the whole cluster. */
+  /** Keyed by namespace. The key undefined stands for the whole cluster. */
   readonly #watches = new Map<string | undefined, Watch>();
   #size = 0;
 
@@ -100,12 +100,14 @@ export class Informer<Item extends Cached> {
     return [...this.#watches.values()].every(({ isCurrent }) => isCurrent);
   }
 
-  /** Why one of the watches is not current. */
+  /** Why one of the watches is not up to date, if any. */
   get failure(): string | undefined {
     return [...this.#watches.values()].find(({ isCurrent, failure }) => !isCurrent && failure !== undefined)?.failure;
   }
 
-  /** Undefined while the copy may be incomplete or old. An unwatched namespace is empty. */
+  /**
+   * Returns undefined while the copy may be incomplete or stale. An unwatched namespace is empty.
+   */
   itemsOf(serviceKey: string): readonly Item[] | undefined {
     const namespace = namespaceOf(serviceKey);
     if (this.#watchOf(namespace)?.isCurrent === false) return undefined;
@@ -142,7 +144,8 @@ export class Informer<Item extends Cached> {
         let version = await client.list((object) => {
           visit(object);
           if (namespace !== undefined) return;
-          // Objects that are not kept lengthen the list, too. A list of their own accepts them.
+          // Objects that are not kept also lengthen the list. A list of one namespace tolerates
+          // them.
           const one = (object as unknown as KubernetesObject).metadata.namespace;
           const count = (counts.get(one) ?? 0) + 1;
           counts.set(one, count);

@@ -14,7 +14,7 @@ export function isShared(settings: Settings, { namespace, name }: Record<"namesp
   return settings.sharedServices.includes(`${namespace}/${name}`);
 }
 
-/** Why the namespace may not use the name. Undefined if it may. */
+/** Returns why the namespace may not use the name, or undefined if it may. */
 export function validateName(settings: Settings, { namespace, name }: Record<"namespace" | "name", string>): string | undefined {
   const { bareNameNamespaces, sharedServices, watchNamespaces } = settings;
   const rename = "Choose another with the annotation consul.hashicorp.com/service-name";
@@ -38,7 +38,7 @@ function suffixOf(namespace: string): string {
   return `${namespace.includes("-") ? "--" : "-"}${namespace}`;
 }
 
-/** The one namespace whose suffix the name has. */
+/** Returns the namespace whose suffix the name has. At most one can match. */
 function namespaceInName(name: string): string | undefined {
   return (/--(.+)$/.exec(name) ?? /-([^-]+)$/.exec(name))?.[1];
 }

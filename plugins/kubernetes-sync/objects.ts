@@ -11,7 +11,7 @@ import { dnsLabelRule, isDnsLabel, type Settings } from "./settings.ts";
 const prefix = "consul.hashicorp.com/service-";
 /** Every instance repeats the annotations of its Service. */
 const annotationsLengthMax = 4096;
-/** So many characters count like a further Service. As short tags, they take 2 KB of memory. */
+/** This many characters count as one more Service. As short tags, they take 2 KB of memory. */
 const annotationsLengthPerEntry = 128;
 /** With the sync's own pairs, these two stay below the catalog's limit of 64. */
 const metaPairsMax = 32;
@@ -48,7 +48,7 @@ export interface Template {
 export interface Service extends Cached {
   readonly template?: Template;
   readonly error?: string;
-  /** It asks to be synced, and is not only in a synced namespace. */
+  /** True if the Service opts in by annotation, rather than only by being in a synced namespace. */
   readonly isAnnotated: boolean;
 }
 
@@ -127,7 +127,7 @@ function pairsAfter(start: string, map: StringMap): readonly (readonly [string, 
   );
 }
 
-/** Refuses 0, too. */
+/** Also rejects 0. */
 function parseUint16(text: string): number | undefined {
   return /^[1-9]\d*$/.test(text) && Number(text) <= 65_535 ? Number(text) : undefined;
 }

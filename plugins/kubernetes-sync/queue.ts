@@ -1,7 +1,10 @@
-/** The Services to compare, each once. Namespaces take turns, so that none starves the others. */
+/** The Services to compare, without duplicates. Namespaces take turns, so that none starves. */
 import type { Millis } from "../../core/plugin/mod.ts";
 
-/** With one Service in each turn, every small one would wait for a huge one of another tenant. */
+/**
+ * Turns are measured in time. With one Service per turn, every small Service would wait for a huge
+ * one of another tenant.
+ */
 const timeSlice: Millis = 250;
 
 export class ServiceQueue {

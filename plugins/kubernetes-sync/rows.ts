@@ -21,17 +21,22 @@ export type Writes = readonly (readonly TxnOp[])[];
 export interface Diff {
   /** Instances that are new or have changed. */
   readonly updates: Writes;
-  /** Checks alone. A server with a full memory accepts them, but not together with a new row. */
+  /**
+   * Updates of checks only. A server whose memory is full accepts them, but not together with a new
+   * row.
+   */
   readonly statuses: Writes;
   readonly removals: Writes;
-  /** The ID of one further instance to remove. It has failed, and leaves no ready one behind. */
+  /** The ID of one more instance to remove. It has failed, and no ready instance remains. */
   readonly lastFailed: string | undefined;
 }
 
-/** The second pair tells the node from that of consul-k8s, which has the same default name. */
+/**
+ * The second pair distinguishes the node from consul-k8s's node, which has the same default name.
+ */
 export const nodeMeta: StringMap = { "external-source": "kubernetes", "managed-by": "kubernetes-sync" };
 
-/** "NAMESPACE/NAME" of the Service for which the sync has made this row. Otherwise undefined. */
+/** Returns "NAMESPACE/NAME" of the Service for which the sync created this row, or undefined. */
 export function serviceKeyOf({ node, meta }: Instance["service"], nodeName: string): string | undefined {
   const name = meta?.["external-k8s-service"];
   return node === nodeName && name !== undefined ? `${meta?.["external-k8s-ns"]}/${name}` : undefined;
@@ -109,7 +114,7 @@ function portsOf({ ports, portNames }: Slice, wanted: Template["port"]): Service
   }));
 }
 
-/** An endpoint may be in two slices. The ready one wins, and their order never counts. */
+/** An endpoint may be in two slices. The ready one wins, regardless of the slices' order. */
 function rankOf({ isReady, service }: Desired): string {
   return JSON.stringify([Number(isReady), service]);
 }
@@ -137,7 +142,7 @@ export function* diffInstances(
     if (!hasFields(before?.service, service)) updates.push([{ on: "service", verb: "cas", node, service: row }, setCheck]);
     else if (!hasFields(checkBefore, check)) statuses.push([setCheck]);
   }
-  // A ready pod that ends together with the failed ones shows that somebody has stopped them all.
+  // If a ready pod disappears together with the failed ones, they were all stopped on purpose.
   for (const [id, instance] of held) {
     yield;
     hasReady ||= !desired.has(id) && readinessCheckOf(instance)?.status === "passing";
@@ -161,7 +166,9 @@ function readinessCheckOf({ service: { id }, checks }: Instance): Check | undefi
   return checks.find(({ checkId, serviceId }) => checkId === `${id}/ready` && serviceId === id);
 }
 
-/** It has no output until the endpoint is first ready, and so is rated as starting for a minute. */
+/**
+ * The check has no output until the endpoint is first ready, so it counts as starting for a minute.
+ */
 function readinessCheck(serviceId: string, isReady: boolean, before: Check | undefined) {
   return {
     checkId: `${serviceId}/ready`,

@@ -2,11 +2,11 @@
 import { AgentError, isObject, type Json } from "../../core/plugin/mod.ts";
 
 export interface Settings {
-  /** Their Services need no annotation. "*" stands for all. */
+  /** The namespaces whose Services are synced without an annotation. "*" stands for all. */
   readonly namespaces: readonly string[];
   /** Empty for the whole cluster. */
   readonly watchNamespaces: readonly string[];
-  /** Their Services have no namespace in their names. */
+  /** The namespaces whose Services get catalog names without a namespace suffix. */
   readonly bareNameNamespaces: readonly string[];
   /** "NAMESPACE/NAME", where NAME is a service of the catalog. */
   readonly sharedServices: readonly string[];
@@ -19,7 +19,7 @@ const keys = ["enabled", "namespaces", "watch_namespaces", "bare_name_namespaces
 /** Undefined unless the sync is enabled. Throws `config-invalid`. */
 export function parseSettings(section: unknown): Settings | undefined {
   if (section === undefined) return undefined;
-  // HCL gives a block as a list of one object.
+  // HCL represents a block as a list of one object.
   const [block, ...others] = [section as Json].flat();
   if (!isObject(block) || others.length > 0) throwInvalidSetting("", "must be one block");
   const unknown = Object.keys(block).find((key) => !keys.includes(key));

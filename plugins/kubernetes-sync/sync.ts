@@ -43,14 +43,14 @@ interface Plan extends Diff {
 
 interface Notice {
   readonly reason: string;
-  /** False for a Service that never asked to be synced, and has nothing that could be. */
+  /** False for a Service that never opted in and has nothing that could be synced. */
   readonly isFailure: boolean;
 }
 
 /** The instances of one name in the catalog. */
 interface Holders {
   readonly synced: readonly (readonly [key: string, instance: Instance])[];
-  /** An instance that the sync has not made: one that can serve, if there is any. */
+  /** An instance that the sync did not create, preferably one that can serve traffic. */
   readonly registered: { readonly node: string; readonly canServe: boolean } | undefined;
 }
 
@@ -60,7 +60,7 @@ export class Sync {
   readonly #services: Informer<Service>;
   readonly #slices: Informer<Slice>;
   readonly #queue = new ServiceQueue();
-  /** By key: the names under which a Service may have rows. */
+  /** The names under which a Service may have rows, by Service key. */
   readonly #names = new Map<string, Set<string>>();
   readonly #notices = new Map<string, Notice>();
   #failure: string | undefined;
@@ -153,7 +153,7 @@ export class Sync {
     }
   }
 
-  /** Registers the node if it is missing. Rejects if it is somebody else's. */
+  /** Registers the node if it is missing. Rejects if the sync does not own the node. */
   async #claimNode(): Promise<void> {
     const { server, settings, datacenter } = this.#options;
     const node = {
@@ -249,7 +249,7 @@ export class Sync {
       if (this.#findConflict(key, name, registered?.canServe || !names.has(name) ? registered : undefined)) refused.add(name);
     }
 
-    // A mistake in an annotation must neither remove the instances nor let their addresses age.
+    // An invalid annotation must neither remove the instances nor leave their addresses outdated.
     const [first] = held.values();
     const candidates = [wanted, error !== undefined && first && templateOf(first)];
     const template = candidates.find((one) => one && !refused.has(foldCase(one.name))) || undefined;
@@ -266,7 +266,7 @@ export class Sync {
     return { key, notice: failureOf(error) ?? skipped, ...diff };
   }
 
-  /** Why a Service may not use `name`. Its author has no token that could decide. */
+  /** Returns why a Service may not use `name`. ACLs cannot decide, as its author has no token. */
   #findConflict(key: string, name: string, registered: Holders["registered"]): string | undefined {
     const { settings } = this.#options;
     const namespace = namespaceOf(key);
@@ -351,7 +351,7 @@ function failureOf(reason: string | undefined): Notice | undefined {
   return reason === undefined ? undefined : { reason, isFailure: true };
 }
 
-/** Why a Service has no instances. Undefined if it just has no endpoints. */
+/** Explains why a Service has no instances. Returns undefined if it just has no endpoints. */
 function explainSkip({ template, isAnnotated: isFailure }: Service, ownSlices: readonly Slice[]): Notice | undefined {
   const advice = 'To leave it out, set the annotation consul.hashicorp.com/service-sync to "false"';
   if (template === undefined) return { isFailure, reason: `a Service of the type ExternalName has no Pods. ${advice}` };

@@ -16,8 +16,8 @@ import { ownTarget, programName, targets } from "./targets.mjs";
 const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) => `--no-compile-autoload-${kind}`);
 
 /**
- * Plugins from files are code from the disk. In spite of `noAutoload`, Bun would resolve them by
- * the tsconfig.json of the working directory or one above it, which can name any other file.
+ * Plugins loaded from files count as code from disk. Despite `noAutoload`, Bun would resolve them
+ * with the tsconfig.json of the working directory or a parent, which can point to any other file.
  */
 const machineCodeFlags = ["--aot", "--aot-allow-code-from-disk", "--compile-exec-argv=--tsconfig-override=/dev/null"];
 
@@ -34,7 +34,7 @@ interface BuildOptions extends BuildRequest {
 interface Build extends BuildOptions {
   readonly target: string;
   readonly bun: Bun;
-  /** The package's folder dist/. */
+  /** The package's dist/ directory. */
   readonly dist: string;
   /** A temporary directory in the project. */
   readonly scratch: string;
@@ -83,7 +83,7 @@ async function requireReplaceable(output: string): Promise<void> {
   throw new Error(`${output} exists and is not an executable. Remove it, or name another file with -output`);
 }
 
-/** Replaces `output` in one step, also if it is on another file system. */
+/** Replaces `output` atomically, even if it is on another file system. */
 async function install(executable: string, output: string): Promise<void> {
   const staged = `${output}.${crypto.randomUUID()}`;
   try {
@@ -106,7 +106,7 @@ async function compile(build: Build): Promise<string> {
   const { bun, dist, scratch, target, without, signal, onProgress } = build;
   const env = build.plugins.length > 0 ? { NODE_PATH: await linkPackage(build) } : {};
   const runOptions = { cwd: scratch, signal, env };
-  // These hide the files of the same names in parent directories from the generated code.
+  // These files shadow any files of the same names in parent directories for the generated code.
   for (const name of ["package.json", "tsconfig.json"]) await writeFile(join(scratch, name), "{}");
 
   const files = await Promise.all(build.plugins.map((plugin) => resolvePlugin(build, plugin)));
@@ -150,7 +150,7 @@ function compilerFlags({ aot, without }: Build): readonly string[] {
     "--format=esm",
     "--splitting",
     "--keep-names",
-    // Stack traces then tell the files of plugins from those in dist/.
+    // With a source map, stack traces distinguish plugin files from the files in dist/.
     "--sourcemap",
     ...noAutoload,
     ...buildFlags.map((name) => `--define=globalThis.${name}=true`),

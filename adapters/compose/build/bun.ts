@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { Millis } from "../../../core/types/ids.ts";
 import { programName } from "./targets.mjs";
 
-/** Machine code takes about a minute on two cores, and a download can be slow. */
+/** Compiling to machine code takes about a minute on two cores, and a download can be slow. */
 const runTimeout: Millis = 30 * 60_000;
 const outputBytesMax = 16 * 1024 * 1024;
 
@@ -45,14 +45,15 @@ function runProgram(program: string, args: readonly string[], { cwd, env, signal
   });
 }
 
-/** The npm package in which Bun's makers publish it for a target. */
+/** Returns the name of the official npm package of Bun for a target. */
 export function bunPackageFor(target: string): string {
   return `@oven/bun-${target.replace("arm64", "aarch64")}`;
 }
 
 /**
- * Installs the same release of Bun for another machine, because bytecode fits only the release that
- * made it. Resolves with the path of its program. `integrity` is the checksum that it must have.
+ * Installs the same release of Bun for another platform, because bytecode works only with the
+ * release that created it. Resolves with the path of its executable. `integrity` is the expected
+ * checksum.
  */
 export async function downloadBun(bun: Bun, target: string, options: RunOptions, integrity?: string): Promise<string> {
   const name = bunPackageFor(target);

@@ -52,7 +52,7 @@ async function importFromRegistry(specifier: string): Promise<object> {
 }
 
 const options = {
-  // The cache would lie in the temporary folder, where other users could replace its code.
+  // The cache would be in the temporary directory, where other users could replace its code.
   fsCache: false,
   tryNative: false,
   transformOptions: { babel: { plugins: [refuseDecorators] } },

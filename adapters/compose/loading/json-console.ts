@@ -1,4 +1,4 @@
-/** With `log_json`, turns what plugins and the runtime print by themselves into JSON lines. */
+/** With `log_json`, converts the console output of plugins and the runtime into JSON lines. */
 import { format } from "node:util";
 import type { LogLevel } from "../../../core/ports/telemetry.ts";
 
@@ -13,7 +13,7 @@ export function redirectConsole(output: JsonOutput): void {
   console.error = (...values) => output.stderr("error", format(...values));
 }
 
-/** Ends the process at an uncaught error, as the runtime would, but with the stack in one line. */
+/** Exits the process on an uncaught error, as the runtime would, but logs the stack as one line. */
 export function exitAtUncaughtError(output: JsonOutput): void {
   const exit = (error: unknown): void => {
     output.stderr("error", format(error));

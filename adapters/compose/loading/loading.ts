@@ -92,7 +92,10 @@ async function findAll(entries: readonly PluginEntry[]): Promise<ReadonlyMap<str
   return found;
 }
 
-/** A writer of the configuration could name any of root's scripts, so that file is checked too. */
+/**
+ * Anyone who can write the configuration file could name any of root's scripts, so that file is
+ * checked too.
+ */
 async function findTrusted(entry: PluginEntry): Promise<string> {
   if (entry.namedIn !== undefined) await trustedPath(entry.namedIn);
   return trustedPath(await findModule(entry));

@@ -7,7 +7,7 @@ import { exportedPlugin } from "../../plugin/parse.ts";
 import { trustedPath } from "./trust.ts";
 import { stackFilesOf } from "./uncaught.ts";
 
-/** Gives an absolute path. A name without "./" is a file or, failing that, a package. */
+/** Returns an absolute path. A name without "./" is a file or, failing that, a package. */
 export async function findModule({ module, namedIn }: PluginEntry): Promise<string> {
   const folder = resolve(namedIn === undefined ? "." : dirname(namedIn));
   const path = resolve(folder, module);
@@ -42,7 +42,7 @@ async function findInDirectory(directory: string): Promise<string> {
   );
 }
 
-/** The entries that decide which file the name of a package stands for. */
+/** Returns the paths that determine which file a package name resolves to. */
 function lookupPathsOf(module: string, folder: string): readonly string[] {
   const name = /^(?:@[^/]*\/)?[^/]*/.exec(module)?.[0] ?? module;
   const installed = join(folder, "node_modules", name);
@@ -50,7 +50,10 @@ function lookupPathsOf(module: string, folder: string): readonly string[] {
   return dirname(folder) === folder ? here : [...here, ...lookupPathsOf(module, dirname(folder))];
 }
 
-/** Another user's link or package.json, as in /tmp/node_modules, could name a script of root's. */
+/**
+ * Another user's link or package.json, as in /tmp/node_modules, could point to a script that root
+ * owns.
+ */
 async function requireTrustedLookup(paths: readonly string[]): Promise<void> {
   for (const path of paths) if (await lstat(path).catch(() => undefined)) await trustedPath(path);
 }
@@ -62,8 +65,9 @@ export async function importDefault(file: string): Promise<unknown> {
   const source = await readFile(file, "utf8");
   const compiled = async () => (await import("./compiler.ts")).compileAndRun(file, source);
   const isPlain = file.endsWith(".mjs") && !importsMoreThanBuiltIns.test(source);
-  // A single executable of Node cannot import files, and each version says so in other words. The
-  // compiler also names the line of a syntax error. A module that has run must not run again.
+  // A Node single executable cannot import files, and each version words that error differently, so
+  // any failure is retried with the compiler, which also reports the line of a syntax error. But a
+  // module that has already run must not run again.
   const retried = (error: unknown) => (stackFilesOf(error).includes(file) ? Promise.reject(error) : compiled());
   const exported = await (isPlain ? import(pathToFileURL(file).href).catch(retried) : compiled());
   return exportedPlugin(exported);

@@ -1,7 +1,7 @@
 /**
  * A plugin runs with all privileges of the agent, so only the agent's user and root may be able to
- * change it, or the file that names it. That includes each folder and link on the way there,
- * because their writers can replace the file.
+ * change it, or the file that names it. That includes each directory and link in its path, because
+ * anyone who can write them can replace the file.
  */
 import type { Stats } from "node:fs";
 import { lstat, readFile, readlink, realpath } from "node:fs/promises";
@@ -10,14 +10,14 @@ import { isAbsolute, join } from "node:path";
 
 const groupWrites = 0o020;
 const everybodyWrites = 0o002;
-/** In such a folder, as in /tmp, only the owner of an entry can replace it. */
+/** In a directory with the sticky bit, such as /tmp, only an entry's owner can replace it. */
 const sticky = 0o1000;
-/** As in Linux. */
+/** The same limit on symbolic links as in Linux. */
 const linksMax = 40;
 
 /** Resolves with the absolute `path` without links. Rejects if another user can change it. */
 export async function trustedPath(path: string): Promise<string> {
-  // Windows has access lists, about which the modes say nothing.
+  // Windows uses access control lists, which file modes do not reflect.
   if (process.platform === "win32") return realpath(path);
   // Links are followed one by one, because one in the middle of a chain may be another user's.
   const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split("/");
@@ -43,7 +43,8 @@ async function requireTrusted(path: string, stats: Stats): Promise<void> {
   if (stats.uid !== 0 && stats.uid !== process.geteuid?.())
     throw new Error(`refused, because ${path} belongs to another user (${stats.uid}). Run as that user, or: chown root ${path}`);
   if (await othersMayWrite(stats)) throw new Error(`refused, because others may write to ${path}. Run: chmod go-w ${path}`);
-  // Files such as /proc/PID/cmdline belong to root and hold a text of anybody's. They have no size.
+  // Files such as /proc/PID/cmdline belong to root, but any user can choose their content. Their
+  // size is 0.
   if (!stats.isDirectory() && !stats.isSymbolicLink() && !(stats.isFile() && stats.size > 0))
     throw new Error(`refused, because ${path} is empty or not a regular file`);
 }

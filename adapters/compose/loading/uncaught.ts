@@ -1,8 +1,8 @@
 /**
- * Catches the errors of a plugin's own timers, sockets and forgotten promises, at which a runtime
- * would end the process. A mistake in the agent's own code still ends it, because its state is then
- * unknown. The stack tells the two apart. AsyncLocalStorage cannot: a plugin's context would pass
- * to every timer of Raft that one of its writes sets.
+ * Catches errors from a plugin's own timers, sockets and unawaited promises, which would otherwise
+ * exit the process. An error in the agent's own code still exits it, because the agent's state is
+ * then unknown. The stack trace tells the two apart. AsyncLocalStorage cannot, because a plugin's
+ * context would propagate to every Raft timer that one of its writes sets.
  */
 import { basename, dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,7 +18,7 @@ const stackFramesMin = 50;
 /** The messages of `assert` and `unreachable`. */
 const failedAssertion = /^(?:assertion failed|unreachable): /;
 
-/** Learns of the plugins that may leave an error uncaught. */
+/** Registers the plugins that may leave an error uncaught. */
 export interface UncaughtErrors {
   /** The `source` of the status is the plugin's main file. */
   addModule(status: StatusTracker): Promise<void>;
@@ -26,14 +26,14 @@ export interface UncaughtErrors {
   addObject(status: StatusTracker): void;
 }
 
-/** Installs the handlers of the process. */
+/** Installs the process-wide error handlers. */
 export function catchUncaught(runtime: Runtime): UncaughtErrors {
   const thisFile = stackFilesOf(new Error("here"))[0] ?? "";
   const plugins: { readonly status: StatusTracker; readonly owns: (file: string) => boolean }[] = [];
   let sharesFilesWithPlugins = false;
   const unattributed = new StatusTracker({ name: "", source: "" }, runtime);
 
-  /** A file that several plugins import names none of them. */
+  /** A file that several plugins import is not attributed to any of them. */
   function ownerOf(files: readonly string[]): StatusTracker | undefined {
     for (const file of files) {
       const owners = plugins.filter(({ owns }) => owns(normalize(file)));
@@ -85,7 +85,7 @@ function isExpectedRejection(error: unknown): boolean {
   );
 }
 
-/** A stack names the chunks, which share a folder, or with source maps the sources. */
+/** A stack lists the bundle's chunks, which share a directory, or with source maps the sources. */
 function isAgentFile(file: string, thisFile: string): boolean {
   if (!thisFile.endsWith(".ts")) return dirname(file) === dirname(thisFile);
   const root = thisFile.slice(0, thisFile.lastIndexOf("adapters"));

@@ -103,14 +103,14 @@ export function snapshotName({ term, index }: Pick<SnapshotHead, "term" | "index
 }
 
 /**
- * True if the snapshot with this head has this name. False if the file was renamed or put in place
- * of another.
+ * True if the snapshot with this head has this name. False if the file was renamed, or was copied
+ * over another snapshot.
  */
 export function nameMatchesHead(name: string, { term, index }: SnapshotHead): boolean {
   return name.startsWith(`${term}-${index}-`);
 }
 
-/** The names that belong to snapshots, the newest first: by index, then by time of writing. */
+/** Returns the names of snapshot files, newest first: by index, then by time of writing. */
 export function snapshotNamesNewestFirst(names: readonly string[]): readonly string[] {
   const found: { readonly name: string; readonly index: number; readonly stamp: number }[] = [];
   for (const name of names) {

@@ -35,14 +35,14 @@ import {
 } from "./snapshot-file.ts";
 
 /**
- * How many bytes are read or written at once. A single frame may be too little for a trip to the
- * disk. The frames of one such stretch take a millisecond or two, during which nothing else gets
- * its turn.
+ * How many bytes are read or written at once. A single frame may be too small to justify a disk
+ * operation. Processing the frames of one such chunk blocks the event loop for a millisecond or
+ * two.
  */
 const stretchBytes = 256 * 1024;
 
 /**
- * Largest time in a name. It has one digit less than a name allows, which leaves room for counting.
+ * The largest time in a name. It has one digit less than a name allows, so it can be incremented.
  */
 const stampMax = 999_999_999_999_999;
 
@@ -55,7 +55,7 @@ export interface SnapshotFilesOptions {
 
 export class SnapshotFiles implements SnapshotStore {
   readonly #options: SnapshotFilesOptions;
-  /** The snapshots that were checked to their end since this store was opened. */
+  /** The snapshots that were fully verified since this store was opened. */
   readonly #checked = new Map<string, SnapshotMeta>();
   #saved = 0;
   #opened: Promise<void> | undefined;
@@ -121,8 +121,8 @@ export class SnapshotFiles implements SnapshotStore {
   async save(head: SnapshotHead, content: AsyncIterable<Bytes>): Promise<SnapshotMeta> {
     await this.#open();
     const { directory, clock } = this.#options;
-    // Two snapshots of the same millisecond get different stamps by counting. The clock may give
-    // any number, but a name consists of digits.
+    // Two snapshots of the same millisecond get different stamps by incrementing. The clock may
+    // return any number, but a name may contain only digits.
     const stamp = Math.max(Math.min(Math.floor(clock.wall()), stampMax) || 0, this.#saved + 1);
     this.#saved = stamp;
     const name = snapshotName(head, stamp);
@@ -163,7 +163,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
   }
 
-  /** The newest first. */
+  /** Returns the snapshot names, newest first. */
   async #names(): Promise<readonly string[]> {
     const { directory } = this.#options;
     try {
@@ -272,8 +272,8 @@ class SnapshotReader {
 }
 
 /**
- * Whether the caller keeps a frame after it has asked for the next one. If it only looks at them,
- * all are read into the same memory, because fresh memory costs more than the reading.
+ * Whether the caller keeps a frame after it has requested the next one. If not, all frames are read
+ * into the same buffer, because allocating costs more than reading.
  */
 type ContentUse = "looked at" | "kept";
 
@@ -285,9 +285,9 @@ class FrameFile {
   readonly #use: ContentUse;
   readonly #frames = new FrameVerifier();
   #at = 0;
-  /** The bytes that were read but not taken yet. They begin at `#at` in the file. */
+  /** The bytes that were read but not yet consumed. They begin at offset `#at` in the file. */
   #ahead: Bytes = emptyBytes;
-  /** The memory into which they were read. */
+  /** The buffer that holds `#ahead`. */
   #room: Bytes = emptyBytes;
 
   constructor(file: OpenFile, path: string, directory: Directory, use: ContentUse) {
@@ -308,8 +308,8 @@ class FrameFile {
 
   async #readOn(needed: number): Promise<void> {
     const held = this.#ahead.length;
-    // Also read the header of the next frame. Then nothing is left over after a long frame that
-    // would have to be moved.
+    // Also read the header of the next frame, so that no remainder has to be moved after a long
+    // frame.
     const size = Math.max(stretchBytes, needed + frameHeaderBytes);
     if (this.#use === "kept" || this.#room.length < size) this.#room = new Uint8Array(size);
     const room = this.#room;
@@ -336,7 +336,7 @@ class FrameFile {
   }
 }
 
-/** The code is not `snapshot-corrupt`, because no older snapshot must be used instead. */
+/** The code is not `snapshot-corrupt`, because that would cause a fallback to an older snapshot. */
 function foreign(path: string, version: number): AgentError {
   const by = version > snapshotVersion ? "a later" : "an earlier";
   return new AgentError("storage-failed", {

@@ -32,8 +32,8 @@ export function encodeBatch(batch: WalBatch): Bytes {
 }
 
 /**
- * Undefined if no version of this program can have written this. The entries are views of
- * `payload`, which the caller must not use for anything else.
+ * Returns undefined if no version of this program could have written the payload. The entries are
+ * views of `payload`, which the caller must not use for anything else.
  */
 export function decodeBatch(payload: Bytes): WalBatch | undefined {
   let value: unknown;
@@ -86,7 +86,7 @@ export class ReplayedWalState {
   entries: LogEntry[] = [];
   compacted: LogIndex = 0;
 
-  /** If the batch does not continue the ones before, returns a sentence that says what is wrong. */
+  /** Applies a batch. Returns an error message if it does not continue the previous batches. */
   apply(batch: WalBatch): string | undefined {
     if (batch.hardState !== undefined) this.hardState = batch.hardState;
     if (batch.compactTo !== undefined) this.compact(batch.compactTo);

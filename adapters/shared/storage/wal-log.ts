@@ -54,7 +54,7 @@ export type WalFileOperation =
   | { readonly kind: "sync"; readonly name: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string }
   | { readonly kind: "remove"; readonly name: string }
-  /** Makes changes of names durable. */
+  /** Makes changes of file names durable (a directory sync). */
   | { readonly kind: "syncNames" };
 
 interface Segment {
@@ -65,7 +65,7 @@ interface Segment {
 }
 
 export interface WalLogOptions {
-  /** Appears in messages. */
+  /** The path to show in messages. */
   readonly path: string;
   readonly salt: () => Bytes;
   /**
@@ -87,7 +87,7 @@ export interface RecoveredWal {
   readonly compacted: LogIndex;
   /** The entries up to this index are committed, according to the mark. 0 without one. */
   readonly committed: LogIndex;
-  /** To be done before anybody relies on the content. */
+  /** Steps that must be executed before the content is used. */
   readonly steps: readonly WalFileOperation[];
   /** Where an incomplete last record is cut off. */
   readonly torn: { readonly name: string; readonly offset: number } | undefined;
@@ -98,7 +98,7 @@ const restore = "Restore the data directory from a backup, or remove it and let 
 
 export class WalLog {
   readonly #options: WalLogOptions;
-  /** The oldest first. The last one is being written. */
+  /** Oldest first. The last segment is the one being written. */
   readonly #segments: Segment[] = [];
   readonly #contents = new ReplayedWalState();
   /** Where the next record goes. From there on, the file holds zeros up to `#extended`. */
@@ -125,10 +125,7 @@ export class WalLog {
     };
   }
 
-  /**
-   * Reads a segment. Throws `wal-corrupt` if it contains something that no crash can have left
-   * behind.
-   */
+  /** Reads a segment. Throws `wal-corrupt` if it has damage that a crash cannot explain. */
   read(name: string, bytes: Bytes, isLast: boolean): void {
     const decoded = decodeSegmentHeader(bytes);
     if (decoded.kind === "damaged") throw this.corrupt(name, 0, "the header fails its checksum");
@@ -168,9 +165,10 @@ export class WalLog {
   }
 
   /**
-   * To be called after everything was read. Throws `wal-corrupt` if the log ends before its mark.
+   * Call this after all files were read. Throws `wal-corrupt` if the log ends before its mark.
    * `afterFailure` means that a write of this process has failed. The zeros after the last record
-   * are then written again, too, because the disk may still hold what they were to replace.
+   * are then rewritten too, because the disk may still hold the bytes that they were meant to
+   * replace.
    */
   open(afterFailure = false): RecoveredWal {
     const { hardState, entries, compacted } = this.#contents;
@@ -203,7 +201,7 @@ export class WalLog {
     if (!this.#isFirst() && this.#end + recordLengthForPayload(payload.length) > this.#options.segmentBytes)
       steps.push(...this.#beginSegment());
     // The first record of a segment contains the hard state, because the segments before it may be
-    // deleted. This also applies if the segment is older than a crash that took its first record.
+    // deleted. This also applies to an existing segment whose first record was lost in a crash.
     if (this.#isFirst()) payload = encodeBatch({ ...batch, hardState: this.#hardState });
     const segment = this.#last();
     const { name, header } = segment;

@@ -20,7 +20,7 @@ import type { Json, JsonObject, StringMap } from "../../../core/types/json.ts";
 export function debugConfig(agent: AgentApi): JsonObject {
   const config = withPortsInUse(agent);
   const parts = [identity(agent), network(config), interfaces(config), behaviour(config), gossip(config), encryption(config)];
-  // In a literal, V8 copies the object's whole shape for each of about 200 keys.
+  // In an object literal, V8 would copy the object's whole shape for each of about 200 keys.
   return Object.assign(Object.create(null), ...parts, switchedOff);
 }
 
@@ -480,7 +480,7 @@ const switchedOff: JsonObject = {
   GRPCKeepaliveTimeout: "0s",
   GRPCPort: -1,
   GRPCTLSAddrs: [],
-  // Nomad reads this one from an agent of 1.14 or later that it reaches by HTTPS.
+  // Nomad reads this key from an agent of 1.14 or later that it reaches by HTTPS.
   GRPCTLSPort: -1,
   LocalProxyConfigResyncInterval: "0s",
   PeeringEnabled: false,

@@ -116,7 +116,7 @@ function self(context: ApiContext, request: HttpRequest): HttpReply {
   return jsonReply(json, isPretty(request, agent));
 }
 
-/** The build has no date, and Consul shows the same one for such a build. */
+/** The build has no date, so this shows the date that Consul shows for such a build. */
 function version({ agent }: ApiContext, request: HttpRequest): HttpReply {
   const json = `{"SHA":"","BuildDate":"1970-01-01T00:00:01Z","HumanVersion":${jsonString(agent.version)},"FIPS":""}`;
   return jsonReply(json, isPretty(request, agent));

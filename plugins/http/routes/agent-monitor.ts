@@ -52,7 +52,7 @@ export function monitor({ logFollow, logger }: ApiContext, request: HttpRequest)
   return { status: 200, headers: [], body: emptyBytes, stream };
 }
 
-/** The lines between the log, which never waits, and a client that may be slow. */
+/** Buffers lines between the logger, which never blocks, and a client that may be slow. */
 class FollowedLines {
   #waiting: string[] = [];
   #dropped = 0;

@@ -47,7 +47,8 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
-      // Clients of Consul 1.8 clean up without looking. With ACLs, they get an error there, too.
+      // Clients of Consul 1.8 deregister without checking that the service exists. With ACLs,
+      // Consul 1.8 also returns an error.
       if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
       await confirmDeregistration(agent, { kind: "service", id: request.rest }, async () => {
         const permit = await demand(context, request, () => [permissionForLocalService(agent, "write", request.rest)]);
@@ -147,7 +148,7 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
   await context.agent.local.registerCheck({ ...withOrigin(definition, request), token: readToken(request) ?? "" }, permit);
 }
 
-/** The code in the agent's own process may use every check type, as configuration files may. */
+/** Code in the agent's own process may use every check type, like configuration files. */
 function withOrigin(check: CheckDefinition, { from }: HttpRequest): CheckDefinition {
   return check.type && from === inProcessAddress ? { ...check, isLocal: true } : check;
 }

@@ -33,8 +33,9 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
 }
 
 /**
- * The problem that keeps an agent from its servers also keeps it from checking tokens. So that an
- * operator can still learn of it, anyone then gets the fixed texts of the critical warnings.
+ * A problem that keeps an agent from reaching its servers also keeps it from checking tokens. So
+ * that an operator can still learn of it, any caller then gets the fixed texts of the critical
+ * warnings.
  */
 function withoutDetails(warnings: readonly Warning[]): readonly Warning[] {
   const shown = warnings.filter(({ code, severity }) => severity === "critical" && !isPluginCode(code));

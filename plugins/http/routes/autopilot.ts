@@ -164,7 +164,7 @@ function diskJson({ disk }: ServerHealth): string {
   );
 }
 
-/** The same judgement as Consul shows it since 1.9, with each server under its ID. */
+/** The same health data in the format that Consul uses since 1.9, keyed by server ID. */
 async function state(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
   const { options } = readParameters(request, agent);

@@ -20,7 +20,7 @@ export function* healthCountsOf(dump: Iterable<NodeInfo | undefined>): Steps<Rea
   for (const info of dump) {
     if (info === undefined || ++seen % rowsBetweenPauses === 0) yield;
     if (info === undefined) continue;
-    /** By the ID of the service. The node itself has "". */
+    /** Keyed by service ID. The key "" stands for the node itself. */
     const worst = new Map<string, string>();
     for (const { name, serviceId, status } of info.checks) {
       if (++seen % rowsBetweenPauses === 0) yield;

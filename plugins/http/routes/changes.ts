@@ -45,7 +45,7 @@ export function changesRoutes(context: ApiContext): readonly Route[] {
         const { query, cancel } = request;
         const { cancel: _, ...options } = readParameters(request, context.agent).options;
         refuseNamespace(request);
-        // A client that comes back repeats its first address, so the later cursor has priority.
+        // A client that reconnects repeats its original URL, so the later cursor takes precedence.
         const index = query.get("index") === "0" ? "" : query.get("index");
         const start = parseStartPosition(request.header("last-event-id") || index || query.get("after"));
         const readerOptions = { store: context.agent.store, selection: readSelection(query), options, cancel };
@@ -87,11 +87,11 @@ function readSelection(query: QueryValues): ChangeSelection {
   };
 }
 
-/** The changes of one answer, written. */
+/** The encoded changes of one response. */
 interface Batch extends SharedBody, HeldResult {
   readonly horizon: RetentionHorizon;
 }
-/** Adds the encoded changes to `out`, and returns that. */
+/** Appends the encoded changes to `out`, and returns `out`. */
 type Write = (changes: Iterable<Change | undefined>, out: Bytes[]) => Steps<Bytes[]>;
 type Items = Iterable<ResultItemOf<"changes"> | undefined>;
 type ReaderOptions = Omit<ChangeReadContext<Batch>, "renderKey" | "render">;
@@ -114,8 +114,8 @@ function* changesIn(items: Items, onHorizon?: (horizon: RetentionHorizon) => voi
 }
 
 /**
- * Reads a batch that `isTooLarge` again. Its cursor is that of the new result, which is held only
- * if it has become short.
+ * Rereads a batch that `isTooLarge`. The cursor comes from the new result, which is held in memory
+ * only if it has become short.
  */
 function streamBatch({ store, cancel }: ReaderOptions, { request, meta }: ChangeBatch<Batch>, write: Write) {
   return readAsStream(store, request, { earlier: meta, cancel, encode: (items, out) => write(changesIn(items), out) });
@@ -163,7 +163,7 @@ const events: Write = (changes, out) =>
 
 const eventHeaders = ["Content-Type", "text/event-stream", "X-Accel-Buffering", "no"];
 
-/** Says why a stream ends, in a line that is no event. */
+/** Encodes why a stream is closed, as a comment line rather than an event. */
 function errorComment(error: unknown): Bytes {
   return utf8(`: ${messageOf(error).replace(/[\r\n]+/g, " ")}\n\n`);
 }
@@ -179,13 +179,13 @@ async function stream(
     renderKey: ["http", "events"],
     render: (items) => batchOf(items, events),
   };
-  // The first read comes before the reply, so that its error can have a status.
+  // Do the first read before responding, so that its error can set the HTTP status.
   let first: ChangeBatch<Batch>;
   try {
     first = await readChanges(reader, start);
   } catch (error) {
     if (!request.header("last-event-id") || !isServerOutageError(error)) throw error;
-    // An EventSource that reconnects would give up for good at any other status.
+    // With any other status, an EventSource that reconnects would give up permanently.
     return { status: 200, headers: [...eventHeaders, "Cache-Control", "no-store"], body: errorComment(error) };
   }
   const headers = [...eventHeaders, ...headersOf(first)];
@@ -238,8 +238,8 @@ async function* piecesOfBatch(reader: ReaderOptions, sending: Sending): AsyncGen
 }
 
 /**
- * The next batch is read only when the client has taken the last one. So nothing piles up for a
- * slow client: it falls behind, and in the end gets a reset.
+ * The next batch is read only when the client has consumed the last one, so nothing piles up for a
+ * slow client. It falls behind, and eventually gets a reset.
  */
 async function* piecesOf(reader: ChangeReadContext<Batch>, sending: Sending | undefined, clock: Clock): AsyncGenerator<Bytes> {
   while (sending !== undefined) {
@@ -247,7 +247,7 @@ async function* piecesOf(reader: ChangeReadContext<Batch>, sending: Sending | un
     if (reader.cancel.aborted) return;
     // An ID without data moves the client's cursor past the changes that it has not selected.
     yield utf8(`id: ${index}\n\n`);
-    // An answer that was awaited here could stay in the generator's frame, with its whole body.
+    // A result that was awaited here could stay in the generator's frame, with its whole body.
     sending = await nextChanges(reader, { index }, clock).then(sendingOf);
   }
 }

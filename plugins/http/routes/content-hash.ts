@@ -19,7 +19,7 @@ export function contentHash(fields: ServiceFields): string {
   return hash;
 }
 
-/** The fields that count even if they are empty. Others count only where they are present. */
+/** The fields that are hashed even if they are empty. Others are hashed only if present. */
 const hashedService = shapeVariant(apiAgentServiceShape, {
   ...mapFields(apiAgentServiceShape, (shape, name) => (shape.isSentOnlyIfSet && name !== "SocketPath" ? null : shape)),
   Datacenter: null,
@@ -32,7 +32,7 @@ const hashedService = shapeVariant(apiAgentServiceShape, {
   Connect: { isOptional: true },
 });
 
-/** The hash includes the name of each struct in Consul's API package. These are by field. */
+/** The hash includes the name of each struct in Consul's API package. Keyed by field name. */
 const structNames: StringMap = {
   "": "AgentService",
   TaggedAddresses: "ServiceAddress",

@@ -1,4 +1,4 @@
-/** /v1/coordinate/: the places of nodes on the map of round-trip times. */
+/** /v1/coordinate/: the network coordinates of nodes, which model round-trip times. */
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";

@@ -1,8 +1,8 @@
 /**
  * Lists of things that cannot exist here, because they belong to cluster peering. Current clients
- * read them without being asked. An empty list is the truth, and Consul answers with it, too.
+ * read them automatically. An empty list is accurate, and is also what Consul returns.
  *
- * Programs such as consul-template follow these lists with `index` and `wait`, so the reads wait
+ * Programs such as consul-template watch these lists with `index` and `wait`, so the reads block
  * like all others.
  */
 import { type ApiContext, serveShared } from "../context.ts";
@@ -25,7 +25,8 @@ export function emptyListRoutes(context: ApiContext): readonly Route[] {
 export function serveEmptyList(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const parameters = readParametersRefusingNs(request, context.agent);
   return serveShared<"nodeSessions">(context, request, {
-    // Every version of Consul answers this, and it never changes. Later ones refuse an empty name.
+    // Every version of Consul supports this query, and its result never changes. Later versions
+    // reject an empty node name.
     query: { kind: "nodeSessions", node: "-" },
     parameters,
     showConsistency: false,

@@ -67,7 +67,7 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
     caller = await callerOf(agent, request);
   }
   const events = find();
-  // With a name, the header would tell whether that very event was fired.
+  // With a name, the header would reveal whether that specific event was fired.
   const isFiltered = name === "" && events.length < named().length;
   const index = indexOf(events);
   const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...aclFilteredHeaders(caller, isFiltered)];
@@ -92,8 +92,8 @@ function indexOf(events: readonly UserEvent[]): bigint {
 }
 
 /**
- * Resolves when `isNews` returns true, when the time is over, or when it is cancelled. Calls
- * `isNews` after each event.
+ * Resolves when `isNews` returns true, on timeout, or when cancelled. Calls `isNews` after each
+ * event.
  */
 function untilNews({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, isNews: () => boolean): Promise<void> {
   return new Promise((resolve) => {

@@ -35,7 +35,7 @@ const memberFields: RecordShape<Member> = struct({
   DelegateCur: selector(int, (member) => member.delegateCur),
 });
 
-/** Does the same for members. */
+/** Like {@link serviceFilter}, for members. */
 export function memberFilter(expression: string): ((member: Member) => boolean) | undefined {
   return compileFilter(expression, memberFields, filterBudget(false));
 }
@@ -43,8 +43,8 @@ export function memberFilter(expression: string): ((member: Member) => boolean) 
 const evaluatorErrorPrefix = "Failed to create boolean expression evaluator: ";
 
 /**
- * Does the same for checks. Consul's agent leaves out the beginning of the error text if a selector
- * is unknown, but only for checks.
+ * Like {@link serviceFilter}, for checks. Consul's agent omits the beginning of the error text if a
+ * selector is unknown, but only for checks.
  */
 export function checkFilter(expression: string): ((check: CheckRecord) => boolean) | undefined {
   try {

@@ -172,7 +172,8 @@ function remove(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
 }
 
 /**
- * Applies an operation, and responds with whether it took effect. Only conditional ones may not.
+ * Applies an operation, and responds with whether it took effect. Only a conditional operation can
+ * fail to.
  */
 async function applyKv({ agent }: ApiContext, request: HttpRequest, op: KvOp): Promise<HttpReply> {
   const result = await agent.store.write({ kind: "kv", op, now: agent.store.now() }, parseWriteOptions(request, agent));

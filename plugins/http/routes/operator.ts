@@ -49,10 +49,10 @@ async function removePeer({ agent }: ApiContext, request: HttpRequest): Promise<
     byId ? server.id === query.get("id") : server.address === query.get("address"),
   );
   if (peer === undefined) {
-    // No server is asked to remove anything, so none would check the token.
+    // This request never reaches a server, so the token must be checked here.
     await requirePermissions(agent.acl, where.token, permissionsTo.operate);
     const peerLabel = byId ? `id ${goQuote(query.get("id"))}` : `address ${goQuote(query.get("address"))}`;
-    // Consul adds this prefix once for each server that passes the refusal on.
+    // Consul adds this prefix once for each server that forwards the error.
     const prefix = passedOn.repeat((agent.config.server ? 0 : 1) + (where.datacenter === undefined ? 0 : 1));
     throw new AgentError("rejected", { message: `${prefix}${peerLabel} was not found in the Raft configuration` });
   }

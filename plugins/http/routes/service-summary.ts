@@ -10,7 +10,7 @@ import { foldCase, listedSpelling } from "../../../core/values/names.ts";
 /** One service in the list of services. */
 export interface Summary {
   name: string;
-  /** Those of the last instance. */
+  /** Taken from the last instance. */
   kind: string;
   datacenter: string;
   isNative: boolean;
@@ -51,7 +51,10 @@ export function* summarizeServices(instances: Iterable<CheckServiceNode | undefi
   for (const summary of inOrder(byName)) yield summary && { ...summary, isTransparent: transparent.get(foldCase(summary.name)) };
 }
 
-/** Likewise for the services behind a gateway. DNS finds an ingress gateway in each of `zones`. */
+/**
+ * The same summaries for the services behind a gateway. DNS finds an ingress gateway in each of
+ * `zones`.
+ */
 export function* gatewaySummaries(dump: Iterable<InstanceBehindGateway | undefined>, zones: readonly string[]): Summaries {
   const byName = new Map<string, Summary>();
   for (const item of dump) {

@@ -1,8 +1,8 @@
 /**
  * /v1/internal/ui/service-topology/: the services that a service calls, and those that call it.
  *
- * The registrations of proxies name the calls, and the intentions judge them. A native service
- * names no upstreams, so it counts as calling every service in the mesh that it may call.
+ * The registrations of proxies list the calls, and the intentions allow or deny them. A native
+ * service lists no upstreams, so it counts as calling every service in the mesh that it may call.
  */
 import type { ReadOptions, StoreApi } from "../../../core/api/store.ts";
 import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
@@ -28,7 +28,7 @@ interface TopologyInput {
   /** The intentions that apply to the service as a source, and as a destination. */
   readonly matched: Readonly<Record<Side, readonly Intention[]>>;
   readonly defaultAction: Intention["action"];
-  /** Changes with the other fields. */
+  /** Changes whenever the other fields change. */
   readonly key: string;
 }
 

@@ -172,7 +172,8 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const id = requirePathSuffix(request, "Missing session");
   const options = parseWriteOptions(request, agent);
   const session = await find(context, id, options);
-  // Also asked for a session that was not found: it may be hidden, and the answer a denial.
+  // Also called if the session was not found, because ACLs may hide it, and the response must then
+  // be a denial.
   if (!(await agent.store.renewSession(id, options)) || session === undefined)
     throw new HttpError(404, `Session id '${id}' not found`);
   return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));

@@ -1,4 +1,4 @@
-/** Since when checks have had their status, their runs, and the outages of removed services. */
+/** Reports how long checks have had their status, their runs, and outages of removed services. */
 import type { Caller } from "../../../core/acl/acl.ts";
 import type { CheckRunReport } from "../../../core/api/local.ts";
 import { permissionForLocalCheck } from "../../../core/api/local-access.ts";
@@ -110,7 +110,7 @@ export function checkRunsJson({ definition, ...runs }: CheckRunReport): string {
   });
 }
 
-/** Null for a time that is unknown, or that no calendar has. */
+/** Returns null for a time that is unknown or is not a valid date. */
 function time(at: EpochMillis | undefined): string | null {
   return at === undefined ? null : new Date(at).toJSON();
 }

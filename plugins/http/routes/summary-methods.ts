@@ -1,6 +1,6 @@
 /**
- * The RPC methods behind three routes of Consul's client agents. Our own agents work these answers
- * out by themselves, so that the routes also work under servers of Consul 1.8.
+ * The RPC methods behind three routes of Consul's client agents. Our own agents compute these
+ * results themselves, so that the routes also work with Consul 1.8 servers.
  */
 import {
   decodeQueryOptions,

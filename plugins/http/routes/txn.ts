@@ -83,7 +83,7 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
   return jsonReply(outcomeJson(result, undefined), pretty, result.errors.length > 0 ? 409 : 200);
 }
 
-/** Trees may be long, so that they are read and rendered in turns. */
+/** Trees may be large, so they are read and rendered in turns. */
 async function read(
   { agent, compression }: ApiContext,
   request: HttpRequest,

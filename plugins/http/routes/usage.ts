@@ -13,7 +13,10 @@ export function usageRoutes(context: ApiContext): readonly Route[] {
   return [{ path: "/v1/operator/usage", methods: ["GET"], handle: (request) => usage(context, request) }];
 }
 
-/** With `?global`, also counts in the other datacenters. Only the asked one ends a wait. */
+/**
+ * With `?global`, also counts in the other datacenters. Only a change in the requested datacenter
+ * wakes a blocking query.
+ */
 async function usage({ agent, logger }: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { options, consistency, blocking } = readParameters(request, agent);
   const { cancel: _, ...where } = options;
