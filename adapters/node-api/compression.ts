@@ -4,14 +4,14 @@ import { lazyBuiltin } from "./system/builtin.ts";
 
 const zlib = lazyBuiltin<typeof import("node:zlib")>("node:zlib");
 
-/** Compressing so much takes less than a millisecond. More goes to another thread. */
+/** Compressing this much takes less than a millisecond. Larger inputs go to another thread. */
 const inOneTurnBytesMax = 64 * 1024;
 /** JSON of the catalog becomes 8 % larger than at the default level, in a third of the time. */
 const level = 2;
 
 export const compression: Compression = {
   ...overStreams,
-  // The result is a part of zlib's buffer. Without the copy, it would keep all of that.
+  // The result is a view of zlib's buffer. Without the copy, it would retain the whole buffer.
   gzipWhole(content) {
     // Most of the time for a short reply would go into clearing tables that it cannot fill.
     const windowBits = Math.min(15, Math.max(9, Math.ceil(Math.log2(content.length))));

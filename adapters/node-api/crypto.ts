@@ -72,7 +72,7 @@ function cipherOf(key: Bytes): CipherGCMTypes {
   return key.length === 16 ? "aes-128-gcm" : key.length === 24 ? "aes-192-gcm" : "aes-256-gcm";
 }
 
-/** Makes a plain Uint8Array, because `slice` of a Buffer shares memory instead of copying it. */
+/** Creates a plain Uint8Array, because `slice` of a Buffer shares memory instead of copying it. */
 function plain(buffer: Uint8Array): Bytes {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
 }

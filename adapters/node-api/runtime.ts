@@ -51,7 +51,7 @@ import { v8Memory } from "./system/memory.ts";
 import { ExhaustionRetrier } from "./system/resource-exhaustion.ts";
 import { createTls } from "./tls/tls.ts";
 
-/** How long resource exhaustion may delay a datagram socket. DNS clients soon ask again. */
+/** How long resource exhaustion may delay a datagram socket. DNS clients soon retry. */
 const bindTimeout: Millis = 1_000;
 
 /** All agents of a thread have one memory limit, and so one budget. */
@@ -89,7 +89,7 @@ export interface FullRuntime extends Runtime {
   releaseMemory?(): void;
 }
 
-/** The parts that each runtime has for itself. */
+/** The parts that each runtime implements separately. */
 export interface RuntimeSpecificParts {
   readonly name: string;
   /** How standard output is written without waiting. */

@@ -50,7 +50,7 @@ export async function readTlsSettings(source: SettingSource): Promise<ClientTlsS
   }
   for (const file of files) {
     const content = await readText(source, file, unusable);
-    // An empty list would stand for the system's root CAs, which the user has not asked for.
+    // An empty list would mean the system's root CAs, which the user has not requested.
     caPem.push(splitCertificates(content).length > 0 ? content : unusable(`Couldn't parse PEM in: ${file}`));
   }
   return {

@@ -15,27 +15,29 @@ import type { Millis } from "../../../core/types/ids.ts";
 /** Where output goes. */
 export interface OutputSink {
   /**
-   * Returns how many bytes were taken; 0 if the reader takes none now. Returns a promise if a
-   * thread of its own does the writing. Throws or rejects if there is no reader, or no space.
+   * Returns how many bytes were accepted, or 0 if the reader accepts none now. Returns a promise if
+   * a separate thread does the writing. Throws or rejects if there is no reader, or no space.
    */
   write(bytes: Bytes): number | Promise<number>;
 }
 
-/** Most UTF-16 units of text that wait for a reader. */
+/** The maximum amount of text, in UTF-16 units, that is queued for a reader. */
 const waitingCharactersMax = 4 * 1024 * 1024;
 
 /**
- * So many texts a second are written at once. Further ones are gathered for a moment, because a
- * write for each line would take as long as the request that it logs.
+ * Up to this many texts per second are written immediately. Further ones are batched briefly,
+ * because one write per line would take as long as the request that it logs.
  */
 const atOncePerSecondMax = 200;
-/** The lines of this time fit into a pipe, even if an agent logs as fast as it can answer. */
+/**
+ * The lines logged in this time fit into a pipe, even if an agent logs at its full request rate.
+ */
 const gatheringTime: Millis = 3;
 
-/** A reader that takes nothing is tried again after the first delay, then ever later. */
+/** The backoff for retrying a reader that accepts nothing. */
 const retryDelays: BackoffRange = { min: 10, max: 200 };
 
-/** At the end of the process, a reader that has taken nothing for this long gets nothing more. */
+/** At process exit, output is dropped if the reader has accepted nothing for this long. */
 const stuckAfter: Millis = 1_000;
 
 export class BackgroundOutput {
@@ -60,9 +62,9 @@ export class BackgroundOutput {
     this.#waiting = new LineQueue(waitingCharactersMax, missing);
   }
 
-  /** Takes whole lines, with their line breaks. Returns at once. Never throws. */
+  /** Accepts whole lines, with their line breaks. Returns at once. Never throws. */
   write(text: string): void {
-    // The sink would take 0 bytes of it, which looks like a reader that is behind.
+    // Writing it would return 0 bytes, which looks like a slow reader.
     if (text === "") return;
     this.#waiting.add(text);
     if (this.#current !== undefined || this.#gathering !== undefined) return;
@@ -87,14 +89,14 @@ export class BackgroundOutput {
   }
 
   /**
-   * Whether a thread is still writing what {@link written} has given up. Nothing can stop that
-   * thread.
+   * Whether a thread is still writing output that {@link written} gave up on. That thread cannot be
+   * stopped.
    */
   get isStuck(): boolean {
     return this.#isStuck && this.#inThread;
   }
 
-  /** Writes what the sink takes at once: the last moment of a process that ends unexpectedly. */
+  /** Writes whatever the sink accepts immediately. For a process that is exiting unexpectedly. */
   flushNow(): void {
     if (!this.#inThread) this.#drain();
   }
@@ -155,7 +157,7 @@ export class BackgroundOutput {
     this.#clock.after(this.#backoff.next(), () => this.#drain());
   }
 
-  /** The next text tries again. */
+  /** Writing is retried with the next text. */
   #fail(): void {
     if (this.#current !== undefined) this.#waiting.lose(this.#current);
     this.#current = undefined;

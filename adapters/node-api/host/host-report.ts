@@ -60,7 +60,7 @@ async function memoryReport(): Promise<HostReport["memory"]> {
     free,
     active: bytes("Active"),
     inactive: bytes("Inactive"),
-    // These two exist on other systems only.
+    // These two fields exist only on other systems.
     wired: 0,
     laundry: 0,
     buffers,

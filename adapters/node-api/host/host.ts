@@ -30,7 +30,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
       outputError ??= writeAll(clock, descriptor, typeof written === "string" ? utf8(written) : written);
     else background[descriptor].write(typeof written === "string" ? written : text(written));
   };
-  /** If the system has no descriptor to spare, the file is opened a moment later. */
+  /** If the system has no free descriptor, opening the file is retried shortly. */
   const inGoWords = <Result>(verb: string, path: PathLike, act: () => Promise<Result>): Promise<Result> =>
     wordedLikeGo(verb, path, () =>
       resourceExhaustion.outlastForFile(verb === "rename" || verb === "remove" ? "change" : "open", act),
@@ -136,11 +136,11 @@ function writeAll(clock: Clock, descriptor: 1 | 2, content: Bytes): Error | unde
 
 function onSignal(clock: Clock, ...[signal, receive, cancel]: Parameters<Host["onSignal"]>): void {
   if (cancel?.aborted === true) return;
-  // Windows has no SIGUSR1, and its SIGHUP asks for no reload.
+  // Windows has no SIGUSR1, and its SIGHUP does not mean "reload".
   if (process.platform === "win32" && (signal === "SIGHUP" || signal === "SIGUSR1")) return;
   for (const event of signal === "SIGTERM" ? terminationEvents() : [signal]) {
     const stopListening = listenTo(event, () => cancel?.aborted || receive());
-    // Without a listener, a duplicate of the signal would end the process during its shutdown.
+    // Without a listener, a duplicate of the signal would kill the process during its shutdown.
     cancel?.addEventListener("abort", () => clock.after(duplicateWindow, stopListening));
   }
 }
@@ -150,10 +150,13 @@ const endBy: Host["endBy"] = (signal) => {
   process.kill(process.pid, signal);
 };
 
-/** Shells show this code for a program that SIGPIPE has ended. */
+/** The exit code that shells report for a program killed by SIGPIPE. */
 const brokenPipeCode = 141;
 
-/** A reader that is gone knows what it has read. A full disk must be reported. */
+/**
+ * A closed pipe needs no message, because its reader knows what it has read. A full disk must be
+ * reported.
+ */
 function codeOfLostOutput(clock: Clock, outputError: Error): number {
   if (errnoOf(outputError) === "EPIPE") return brokenPipeCode;
   writeAll(clock, 2, utf8(`consul: the output is incomplete: ${goErrorText(outputError)}\n`));
@@ -195,7 +198,7 @@ function createMemoryGauge(): Host["memory"] {
       const usage = process.memoryUsage();
       last = { residentBytes: usage.rss, heapUsedBytes: usage.heapUsed, heapTotalBytes: usage.heapTotal };
     } catch {
-      // It reads a file, for which there may be no descriptor. The last figures will do.
+      // The call reads a file, and there may be no free descriptor. Keep the previous figures.
     }
     return last;
   };
@@ -285,8 +288,7 @@ async function writeFile(
 }
 
 /**
- * Syncs the content before it gets the new name. So a crash leaves either the old file or the new
- * one.
+ * Syncs the content before the rename, so that a crash leaves either the old file or the new one.
  */
 async function rename(from: string, to: string): Promise<void> {
   const { nodeFileSystem, withFileHandle } = await import("../storage/file-system.ts");
@@ -338,9 +340,9 @@ const serviceMessages: Readonly<Record<SystemdNotifyState, () => string>> = {
 };
 
 /**
- * Tells systemd what this service does, at the socket that the variable NOTIFY_SOCKET names
- * (sd_notify). systemd listens only to the main process of a unit, so no other program can do it.
- * Does nothing if no service manager waits for it. Throws if it cannot be told.
+ * Reports this service's state to systemd, at the socket in NOTIFY_SOCKET (sd_notify). systemd
+ * listens only to the main process of a unit, so no other program can do this. Does nothing if
+ * there is no service manager. Throws if the message cannot be sent.
  */
 function notifyServiceManager(state: SystemdNotifyState): void {
   const path = process.env["NOTIFY_SOCKET"] ?? "";

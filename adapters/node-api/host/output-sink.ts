@@ -9,7 +9,7 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 export type OutputDescriptor = 1 | 2;
 
-/** A pipe takes this many bytes whole or not at all (PIPE_BUF). A terminal may take any part. */
+/** A pipe writes up to this many bytes atomically (PIPE_BUF). A terminal may accept any part. */
 const wholeBytesMax = 4096;
 
 /** The parts that differ between the runtimes. */
@@ -21,7 +21,7 @@ export interface OutputSinkOptions {
    * processes that share it. Returns whether it could.
    */
   unblock?(descriptor: OutputDescriptor): boolean;
-  /** Whether the runtime fails to report how many bytes a write has taken if it took only some. */
+  /** Whether the runtime fails to report the number of bytes of a partial write. */
   readonly hidesPartialWrites?: boolean;
   /** Whether the process can only exit when no thread is writing. Default: no. */
   readonly exitWaitsForThreads?: boolean;
@@ -56,7 +56,8 @@ function statsOf(descriptor: OutputDescriptor): Stats | undefined {
 
 function reopen(descriptor: OutputDescriptor): number | undefined {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs().constants;
-  // Elsewhere, such a path gives the same open file, and the flag would hold for all who share it.
+  // On other systems, such a path refers to the same open file, and the flag would affect every
+  // process that shares it.
   if (process.platform !== "linux") return undefined;
   const path = `/proc/self/fd/${descriptor}`;
   try {

@@ -5,15 +5,15 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /**
- * Programs in Go go on after these signals. The runtimes end at most of them, and Node opens a
- * debugger at SIGUSR1.
+ * Go programs ignore these signals. The JavaScript runtimes exit on most of them, and Node opens a
+ * debugger on SIGUSR1.
  */
 const ignoredSignals = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR"] as const;
 const shortName = "/proc/self/comm";
 
 /**
- * Makes this process look like a program in Go from outside: in lists of processes, where `pgrep`
- * and `killall` find it by its name, and to those who send signals.
+ * Makes this process look like a Go program from outside: in process lists, where `pgrep` and
+ * `killall` find it by name, and in how it reacts to signals.
  */
 export function setProcessIdentity(name: string, args: readonly string[]): void {
   // Bun and Deno can list signals of Unix on Windows, too.

@@ -29,7 +29,7 @@ export function requireValidEncoding(args: readonly string[]): void {
   for (const name of invalidVariableNames()) {
     const problem = `the environment variable ${name} is not valid UTF-8`;
     if (name.startsWith("CONSUL_")) refuse(`${problem}. Convert it with iconv, or unset it.`);
-    // Most likely no program needs it, so it must not keep an agent or a job from starting.
+    // The variable is most likely unused, so it must not keep an agent or a job from starting.
     if (commandsWithChildren.includes(args[0] ?? ""))
       console.error(`consul: warning: ${problem}, so started programs do not get its value. Set it in their script instead.`);
   }
@@ -58,7 +58,7 @@ function invalidVariableNames(): string[] {
   return suspects.map(([name]) => name);
 }
 
-/** The entries of a file that ends each with a zero byte. Each character stands for one byte. */
+/** Reads the NUL-terminated entries of a file. Each character stands for one byte. */
 function readEntries(path: string): string[] | undefined {
   const content = ifReadable(path, () => fs().readFileSync(path, "latin1"));
   return content?.split("\0").slice(0, -1);

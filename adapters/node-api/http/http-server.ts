@@ -29,33 +29,33 @@ import { createHttp2 } from "./http2.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";
 
 /**
- * Most time from the first byte of a request to the end of its head. This limits how long a client
- * can hold a connection by sending its headers slowly.
+ * The maximum time from the first byte of a request to the end of its head. This limits how long a
+ * client can hold a connection by sending its headers slowly.
  */
 export const readHeaderTimeout: Millis = 10_000;
 
-/** Most time from the first byte of a request to the end of its body. */
+/** The maximum time from the first byte of a request to the end of its body. */
 export const readRequestTimeout: Millis = 300_000;
 
 /**
- * Most time that a connection is kept without a request. Go has no limit. This one is longer than
- * any client or proxy keeps a connection.
+ * The maximum time that a connection stays open without a request. Go has no limit. This one is
+ * longer than any client or proxy keeps a connection.
  */
 export const idleTimeout: Millis = 3_600_000;
 
-/** Most time that a client may take to read its answer. */
+/** The maximum time that a client may take to read its response. */
 export const writeTimeout: Millis = 300_000;
 
 /**
- * Time between the end of our side of a connection and that of the client's. Closing the connection
- * at once could reset it before the client has read the answer. Go waits 500 ms.
+ * How long to wait for the client to close after we have closed our side. Closing the connection at
+ * once could reset it before the client has read the response. Go waits 500 ms.
  */
 const lingerTimeout: Millis = 1_000;
 
 /** How often connections are checked against these limits. */
 export const timeoutSweepInterval: Millis = 500;
 
-/** Most requests at a time on one connection of HTTP/2. Go's server allows 250. */
+/** The maximum number of concurrent requests on one HTTP/2 connection. Go's server allows 250. */
 export const streamsPerConnectionMax = 1000;
 /** No more fits into the frames of one request, unless its headers repeat each other. */
 const streamHeaderBytesMax = 256 * 1024;
@@ -63,8 +63,8 @@ const streamHeaderBytesMax = 256 * 1024;
 const connectionBytesMax = 192 * 1024;
 
 /**
- * Most connections beyond a client's limit that get a handshake, only to be told so. A single
- * client can have at most half. Further ones are closed without a word.
+ * How many connections beyond a client's limit get a handshake, just to receive an error. A single
+ * client can have at most half. Further ones are closed silently.
  */
 const rejectionsMax = 128;
 
@@ -162,7 +162,7 @@ class Connections implements SharedServerContext {
   readonly #shakingHands = new Set<Socket>();
   /** The layer of TLS above a socket. */
   readonly #secured = new WeakMap<Socket, Socket>();
-  /** By the address of a connection, which is one object for all its requests. */
+  /** Keyed by a connection's address, which is the same object for all its requests. */
   readonly #peers = new WeakMap<Address, PeerCertificate>();
   /**
    * The time of the last sweep. The limits are seconds long, so the clock need not be read for each
@@ -290,12 +290,12 @@ class Connections implements SharedServerContext {
     let activeRequests = 0;
     const session = http2.serve(new SocketStream(socket, { account: client.account }), {
       streamsMax: streamsPerConnectionMax,
-      // So a client with somewhat too long headers gets a 431.
+      // Twice the limit, so that a client whose headers are slightly too long gets a 431.
       headerBytesMax: Math.min(2 * this.headerBytesMax, streamHeaderBytesMax),
       headTimeout: readHeaderTimeout,
       handleRequest: async (stream) => {
         const exchange = new Exchange(this, stream, client);
-        // Every stream ends, whereas a handler may ignore its cancellation.
+        // Track the stream, which always closes, whereas a handler may ignore its cancellation.
         stream.cancel.addEventListener("abort", this.#track(exchange));
         activeRequests++;
         try {
@@ -322,7 +322,7 @@ class Connections implements SharedServerContext {
     forget();
   }
 
-  /** Checks the time limits of a connection or a stream, until the result is called. */
+  /** Enforces the time limits of a connection or stream, until the returned function is called. */
   #track(timed: TimeoutTarget): () => void {
     this.#keepTime();
     this.#open.add(timed);
@@ -374,7 +374,7 @@ class Connections implements SharedServerContext {
 
   #sweep(): void {
     const now = this.#clock.monotonic();
-    // While this process was paused, it could neither hear nor serve its clients. That time does
+    // While this process was paused, it could not read from or serve its clients, so that time does
     // not count.
     const lost = Math.max(now - this.#now - 2 * timeoutSweepInterval, 0);
     this.#now = now;
@@ -385,7 +385,7 @@ class Connections implements SharedServerContext {
   }
 }
 
-/** How long a connection may wait for this. */
+/** Returns how long a connection may stay in this state. */
 function allowance(waitsFor: TimeoutTarget["waitsFor"]): Millis {
   switch (waitsFor) {
     case "request":
@@ -407,7 +407,7 @@ function allowance(waitsFor: TimeoutTarget["waitsFor"]): Millis {
 
 const tooManyText = "Your IP is issuing too many concurrent connections, please rate limit your calls\n";
 /**
- * Later versions of Consul send this on a connection beyond the limit, whatever the client says.
+ * Later versions of Consul send this on a connection beyond the limit, whatever the client sends.
  * Version 1.8 closes it silently, which looks like a broken network.
  */
 const tooManyConnections =

@@ -10,7 +10,7 @@ const endHeaders = 0x4;
 
 /** The protocol's default, which the server does not raise. */
 const frameBytesMax = 16_384;
-/** The runtime gets so many frames at once. Each of them may be a request. */
+/** The most frames that are passed to the runtime at once. Each of them may be a request. */
 const framesAtOnceMax = 32;
 /** The most frames that continue the headers of one request. Node allows no more. */
 const continuationsMax = 8;
@@ -28,11 +28,11 @@ export function resetRateLimitOf(streamsMax: number): { readonly burst: number; 
 }
 
 /**
- * Follows the lengths and types of a client's frames, and reports a client that floods the server
- * or leaves its headers unfinished. The runtime reads the contents.
+ * Tracks the lengths and types of a client's frames, and reports a client that floods the server or
+ * leaves its headers unfinished. The runtime parses the contents.
  */
 export class FrameFloodDetector {
-  /** The stream of each DATA frame in the bytes that `take` has last taken. */
+  /** The stream of each DATA frame in the bytes that the last `take` consumed. */
   readonly dataStreams: number[] = [];
   /** The number of requests whose headers are complete. */
   requests = 0;
@@ -65,7 +65,7 @@ export class FrameFloodDetector {
     return this.#headers === "none" ? 0 : 2 * this.#blockBytes + Math.min(this.#blockBytes, headersMax) * tableBytes;
   }
 
-  /** Takes the next few frames from the position `from`, and returns the number of their bytes. */
+  /** Consumes the next few frames from position `from`, and returns their length in bytes. */
   take(bytes: Bytes, from: number): number {
     let at = from;
     this.dataStreams.length = 0;

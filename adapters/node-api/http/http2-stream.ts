@@ -11,7 +11,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 const pieceBytesMax = 65_536;
 const noError = 0;
 
-/** It has no stack worth keeping, and most streams end without anybody looking at it. */
+/** One shared error, because its stack is useless and most streams close without it being read. */
 const streamEnded = new AgentError("connection-closed", { message: "http2: the stream has ended" });
 
 export class NodeStream implements Http2Stream {
@@ -24,7 +24,7 @@ export class NodeStream implements Http2Stream {
   #isReading = false;
   #wake: (() => void) | undefined;
 
-  /** `isCutShort` tells whether the end of the peer's body came about by a reset. */
+  /** `isCutShort` tells whether the peer's body was ended by a reset. */
   constructor(stream: RuntimeStream, headers: string[], isCutShort = (): boolean => Boolean(stream.rstCode)) {
     this.#stream = stream;
     this.headers = headers;
@@ -50,13 +50,13 @@ export class NodeStream implements Http2Stream {
     return this.#chunks.shift();
   }
 
-  /** `code` is for a stream without half a body. Bun would end that as if it were complete. */
+  /** `code` is used unless a body is half sent, which Bun would then end as if it were complete. */
   reset(code?: number): void {
     if (this.cancel.aborted) return;
     if (code === undefined) this.#stream.destroy(streamEnded);
     else this.#stream.close(code);
     this.lost();
-    // The runtime would keep the stream until its rest is read.
+    // The runtime would keep the stream until its remaining data is read.
     this.#stream.resume();
   }
 
@@ -75,7 +75,7 @@ export class NodeStream implements Http2Stream {
 }
 
 interface Backpressure {
-  /** Defined while the connection is full. */
+  /** Set while the connection's write buffer is full. */
   readonly blocked: Promise<void> | undefined;
 }
 

@@ -46,7 +46,7 @@ const refusedBytesMax = 8 * 1024 * 1024;
  * frames, Node's session stops reading forever, without reporting an error.
  */
 export const stallTimeout: Millis = 3_000;
-/** The turns of the event loop that a runtime gets to report a request. */
+/** How many event loop turns a runtime gets to report a request. */
 const reportTurnsMax = 4;
 /** The time in which a peer can read the last frames, before its connection is closed. */
 const lingerTimeout: Millis = 1_000;
@@ -150,7 +150,7 @@ class ServerSession implements Http2Session {
     this.#link.adopt(stream);
     if (stream.hasBody) this.#uploads.set(id, stream);
     this.#activeRequests++;
-    // The client learns of a failure by the reset.
+    // The reset tells the client about a failure.
     await this.#options.handleRequest(stream).catch(() => {});
     this.#activeRequests--;
     stream.reset();
@@ -213,7 +213,7 @@ interface Pacing {
   readonly charge?: (length: number) => void;
 }
 
-/** Moves bytes between a connection and a session of the runtime, and ends them together. */
+/** Moves bytes between a connection and the runtime's session, and closes them together. */
 class Link<Session extends NodeSession> {
   readonly session: Session;
   readonly closed: Promise<Error | undefined>;
@@ -252,7 +252,7 @@ class Link<Session extends NodeSession> {
     return this.#duplex.readableLength > 0 || this.#duplex.writableLength > 0;
   }
 
-  /** Defined while the connection is full. Settles when the peer has read what was written. */
+  /** Set while the connection's write buffer is full. Settles when the peer has read the data. */
   get blocked(): Promise<void> | undefined {
     return this.#isBlocked ? this.#drained : undefined;
   }
@@ -310,7 +310,7 @@ class Link<Session extends NodeSession> {
           at += length;
           // Wait for the peer to read, so that acknowledgements of its pings cannot pile up.
           await this.#drained;
-          // A runtime may put the work for these frames off until the current turn ends.
+          // A runtime may defer the work for these frames until the current turn ends.
           if (at < bytes.length || turns.over) await turns.next(host);
         }
       // The session gets a turn for the last bytes.
@@ -327,10 +327,10 @@ class Link<Session extends NodeSession> {
     return this.#error;
   }
 
-  /** Waits until the session has taken its input. Ends a session that has stopped. */
+  /** Waits until the session has consumed its input. Closes a session that has stalled. */
   async #wanted(): Promise<void> {
     while (!this.#isClosing && this.#duplex.readableLength >= this.#duplex.readableHighWaterMark) {
-      // A session may wait with its input until it can write.
+      // A session may not consume input until it can write.
       await this.#drained;
       const drained = this.#drained;
       const length = this.#duplex.readableLength;

@@ -19,7 +19,7 @@ import { handshake, handshakeTimeoutOf } from "../tls/tls.ts";
 
 /** The type of record with which every handshake begins. */
 const handshakeRecord = 22;
-/** Go's answer. Scripts look for its text. */
+/** Go's response. Scripts look for its text. */
 const plainHttpResponse = "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
 /** Browsers refuse HTTP/2 over a cipher suite with CBC (RFC 9113, 9.2.2). */
@@ -31,7 +31,10 @@ function protocolsOf({ cipherSuites = [] }: TlsOptions): readonly string[] {
 export class HttpsHandshakes {
   readonly #clock: Clock;
   readonly #slots: UnauthenticatedSlots;
-  /** For handshakes that ask for a certificate, and for those that do not. A reload may switch. */
+  /**
+   * Separate budgets for handshakes that request a client certificate and those that do not. A
+   * reload may switch between them.
+   */
   readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
   readonly #refusals: RefusalLog;
 

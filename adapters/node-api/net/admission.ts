@@ -9,10 +9,10 @@ import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 const connectionBytes = 16 * 1024;
 
 /**
- * Admits connections from others, at whatever port, so that they never take the last file
- * descriptors. A third of all, up to 1,024, is kept back for the log, snapshots, health checks and
- * connections to others. And no client can take so many that none are left for another. Each
- * connection also gets its account in the budget of memory.
+ * Admits incoming connections on all ports, so that they never take the last file descriptors. A
+ * third of the descriptors, up to 1,024, is reserved for the log, snapshots, health checks and
+ * outgoing connections. No client can take so many that none are left for another. Each connection
+ * also gets an account in the memory budget.
  */
 export class ConnectionAdmission {
   readonly #descriptorsMax: () => number | undefined;
@@ -20,7 +20,7 @@ export class ConnectionAdmission {
   /** Throws `config-invalid`, so a listener calls it before it accepts connections. */
   readonly budget: () => ConnectionBudget;
   readonly #memory: Pick<Memory, "limits"> | undefined;
-  /** Reading the limits takes too long to do it for each refusal. */
+  /** Cached, because reading the limits for each refusal would take too long. */
   #memoryRefusal: string | undefined;
   #semaphore: FairSemaphore | undefined;
   #slotsMax: number | undefined;
@@ -38,8 +38,8 @@ export class ConnectionAdmission {
   }
 
   /**
-   * Takes a slot for a connection of this client. False if it can have none. Otherwise `leave`
-   * must follow when the connection has ended.
+   * Takes a slot for a connection of this client. Returns false if none is available. Otherwise,
+   * call `leave` when the connection has closed.
    */
   take(client: string): boolean {
     this.#semaphore ??= new FairSemaphore(this.slotsMax);
@@ -65,8 +65,8 @@ export class ConnectionAdmission {
   }
 
   /**
-   * Undefined: the connection must be closed at once. Otherwise `close` must follow. `setting`
-   * names the key from which `configuredBytes` follows.
+   * Returns undefined if the connection must be closed at once. Otherwise, close the account later.
+   * `setting` names the configuration key from which `configuredBytes` is derived.
    */
   openAccount(owner: AccountOwner, setting?: string): Account | undefined {
     const fields = { client: owner.host, port: owner.port };

@@ -31,7 +31,7 @@ const sendsInFlightMax = 4096;
 export const sendAttemptsMax = 4;
 /**
  * Node needs no callback for a send, because it counts its queue and reports no refusals. Without
- * the callback and the lookup of the address, an answer takes a quarter less CPU time.
+ * the callback and the address lookup, a response takes a quarter less CPU time.
  */
 const sendsDirectly = !("Bun" in globalThis || "Deno" in globalThis);
 const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, found) => found(null, host, 0) };
@@ -83,7 +83,7 @@ function open(
   });
 }
 
-/** {@link Datagrams.joinMulticastGroup}. */
+/** Implements {@link Datagrams.joinMulticastGroup}. */
 export async function joinMulticastGroup(
   clock: Clock,
   group: Address,
@@ -101,7 +101,9 @@ export async function joinMulticastGroup(
   }
 }
 
-/** {@link Datagrams.exchange}. Only a connected socket hears that nobody listens. */
+/**
+ * Implements {@link Datagrams.exchange}. Only a connected socket gets "port unreachable" errors.
+ */
 export async function exchange(
   { clock, resolve }: LookupOptions,
   to: Address,
@@ -157,10 +159,10 @@ class NodeDatagramSocket implements DatagramSocket {
   readonly #receive: (packet: Packet) => void;
   #closed = false;
   #sendsInFlight = 0;
-  /** The packet whose answer waits for the rest of its batch. */
+  /** The packet whose response waits for the rest of its batch. */
   #current: BatchedPacket | undefined;
 
-  /** With `batches`, packets are questions, and their answers leave together. */
+  /** With `batches`, packets are treated as queries, and their responses are sent together. */
   constructor(
     socket: Socket,
     local: Address,
@@ -182,7 +184,7 @@ class NodeDatagramSocket implements DatagramSocket {
     });
   }
 
-  /** Passes the packet on, and holds back the first packet that is sent meanwhile. */
+  /** Delivers the packet, and holds back the first packet that is sent meanwhile. */
   work(batched: BatchedPacket): void {
     if (this.#closed) return;
     this.#current = batched;

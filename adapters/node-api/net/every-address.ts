@@ -35,11 +35,11 @@ const sharedPort: PortReuseOptions = process.platform === "linux" ? { reusePort:
 /** Opens one socket. */
 export type OpenSocket = (at: Address, receive: (packet: Packet) => void, reuse: PortReuseOptions) => Promise<DatagramSocket>;
 
-/** Beyond this, answers come from the address that the system chooses. */
+/** Beyond this many addresses, responses come from the address that the system chooses. */
 const addressesMax = 256;
 /** How often the machine's addresses are listed, at most. */
 const listInterval: Millis = 1_000;
-/** How many answers may wait until it is known where they were asked for. */
+/** How many responses may wait while the destination address of their query is looked up. */
 const searchesMax = 64;
 /** How long to wait for a closed socket to give up its port. */
 const rebindPause: Millis = 5;
@@ -62,7 +62,8 @@ async function bindEverywhere(
   at: Address,
   receive: (packet: Packet) => void,
 ): Promise<DatagramSocket> {
-  // A socket that shares its port does not notice that another program has the port. This one does.
+  // A socket that shares its port does not notice that another program is using the port. This
+  // exclusive probe does.
   const probe = await open(at, () => {}, {});
   const { port } = probe.local;
   await probe.close();
@@ -89,7 +90,9 @@ class PacketSender implements Address {
     this.#via = via;
   }
 
-  /** Undefined if this is no known sender, or if its packet went to an address without a socket. */
+  /**
+   * Returns undefined for an unknown sender, or if its packet went to an address without a socket.
+   */
   static socketFor(to: Address): DatagramSocket | undefined {
     return #via in to ? to.#via : undefined;
   }
@@ -128,7 +131,7 @@ class WildcardSocket implements DatagramSocket {
   send(to: Address, payload: Bytes): void {
     const via = PacketSender.socketFor(to);
     if (via !== undefined) via.send(to, payload);
-    // Without sockets of single addresses, the runtime cannot share a port, and no search helps.
+    // Without per-address sockets, the runtime cannot share a port, so searching is pointless.
     else if (!(to instanceof PacketSender) || this.#own.size === 0 || this.#searches >= searchesMax) this.#any?.send(to, payload);
     else {
       this.#searches++;
@@ -148,7 +151,9 @@ class WildcardSocket implements DatagramSocket {
     this.#receive({ from: new PacketSender(from, via), payload, receivedAt });
   }
 
-  /** Finds the socket for an answer to a packet that arrived at an address without one. */
+  /**
+   * Finds the socket for responding to a packet that arrived at an address without its own socket.
+   */
   async #replySocketFor(client: Address): Promise<DatagramSocket | undefined> {
     const added = await this.#newSockets();
     const destination = await destinationOf(client, this.local.port);
@@ -157,7 +162,7 @@ class WildcardSocket implements DatagramSocket {
     return added.find(({ local }) => local.host.includes(":") === isV6) ?? this.#any;
   }
 
-  /** Gives each new address of the machine a socket, and takes them from those that are gone. */
+  /** Opens a socket for each new address of the machine, and closes those of removed addresses. */
   #newSockets(): Promise<readonly DatagramSocket[]> {
     const now = this.#clock.monotonic();
     if (now - this.#listedAt < listInterval) return this.#latest;
@@ -181,7 +186,10 @@ class WildcardSocket implements DatagramSocket {
     return added;
   }
 
-  /** Undefined if there can be none: the address may just have gone, or not be ready yet. */
+  /**
+   * Returns undefined if binding fails. The address may have just been removed, or not be ready
+   * yet.
+   */
   async #socketAt(host: string): Promise<DatagramSocket | undefined> {
     const known = this.#own.get(host);
     if (known !== undefined || this.#own.size >= addressesMax || this.#closed) return known;
@@ -207,8 +215,8 @@ function machineAddresses(withV6: boolean): string[] {
 
 /**
  * Every address from 127.0.0.1 to 127.255.255.254 belongs to this machine, but only the first is
- * listed. Clients there are on this machine, too, so the system can tell whom they asked: the other
- * end of their socket. Undefined elsewhere, and for sockets that send to many.
+ * listed. Clients of these addresses are local, so the system can tell their destination: it is the
+ * remote end of their socket. Returns undefined for other clients, and for unconnected sockets.
  */
 async function destinationOf(client: Address, port: number): Promise<string | undefined> {
   const hex = (value: number): string => value.toString(16).toUpperCase().padStart(4, "0");

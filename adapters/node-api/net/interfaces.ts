@@ -7,7 +7,7 @@ import { outputOfSync, windowsProgram } from "../system/system-program.ts";
 
 const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
-/** For this long, a fact that needs a program of the system is not looked up again. */
+/** How long the result of running a system program is cached. */
 const lookupAgeMax: Millis = 1000;
 
 type InterfaceAddress = Pick<NetworkAddress, "name" | "address" | "prefixLength" | "internal" | "flags">;

@@ -14,7 +14,7 @@ export type MakeServer = (accept: (socket: Socket) => void) => Server;
 
 export interface Listener {
   readonly local: ListenTarget;
-  /** Accepts no further connections. Resolves when the earlier ones have ended. */
+  /** Stops accepting connections. Resolves when the existing ones have closed. */
   close(): Promise<void>;
 }
 
@@ -36,7 +36,9 @@ export async function listen(server: Server, at: ListenTarget): Promise<void> {
   await setSocketAccess(at.path, at.access).catch((error: unknown) => closeServer(server).then(() => Promise.reject(error)));
 }
 
-/** The path that each server was asked to listen at. It may know its socket by another one. */
+/**
+ * The path at which each server was asked to listen. It may have bound through a different path.
+ */
 const socketPaths = new WeakMap<Server, string>();
 
 async function bindToPath(server: Server, at: { readonly path: string }): Promise<void> {

@@ -8,8 +8,8 @@ import { isGranted } from "../system/permissions.ts";
 const dns = lazyBuiltin<typeof import("node:dns/promises")>("node:dns/promises");
 
 /**
- * On these systems, names also come from places that have no file. There the system's resolver is
- * asked, at the price of a thread for each name.
+ * On these systems, names also come from sources other than files. The system's resolver is used
+ * there, at the cost of a thread per lookup.
  */
 const systemsWithOtherSources: readonly string[] = ["darwin", "win32"];
 /** The runtimes have four threads for names and files together. */
@@ -45,7 +45,7 @@ async function readTextOnWindows(path: string): Promise<string | undefined> {
   return servers.map((server) => `nameserver ${server}\n`).join("");
 }
 
-/** Lets the system look up a few names at a time. The others wait in line. */
+/** Runs a few system lookups at a time, and queues the others. */
 class SystemResolver {
   #last: Promise<unknown>[] = Array.from({ length: systemLookupsMax }, () => Promise.resolve());
 

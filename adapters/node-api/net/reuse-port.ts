@@ -60,7 +60,7 @@ export function rebindWithReusePort(library: CLibrary, chosenPort: number, at: A
   check(library.bind(descriptor, address, address.length));
 }
 
-/** The UDP socket of this process that is bound to `address`, or -1. node:dgram does not tell. */
+/** Returns this process's UDP socket that is bound to `address`, or -1. node:dgram hides it. */
 function descriptorOf(library: CLibrary, address: Uint8Array): number {
   const found = new Uint8Array(address.length);
   const type = new Int32Array(1);

@@ -4,7 +4,7 @@ import { AgentError } from "../../../core/types/errors.ts";
 import { goErrorText } from "../system/go-errors.ts";
 import { withSafeSocket } from "../system/safe-path.ts";
 
-/** Gives the file of a Unix socket its owner, its group and its mode. Rejects in Consul's words. */
+/** Sets the owner, group and mode of a Unix socket's file. Rejects with Consul's error text. */
 export async function setSocketAccess(path: string, { user, group, mode }: UnixSocketPermissions): Promise<void> {
   if (mode !== "" && !/^[0-7]{1,6}$/.test(mode)) throw refused(`invalid mode specified: ${mode}`);
   try {

@@ -126,8 +126,9 @@ export class SocketStream implements SecureStream {
   }
 
   /**
-   * Gives the socket to another layer, after putting back the bytes that were read ahead. This
-   * stream can only be aborted afterwards. `above` returns that layer's socket, once it has one.
+   * Hands the socket to another layer, after putting back the bytes that were read ahead.
+   * Afterwards, the only operation left on this stream is to abort it. `above` returns that layer's
+   * socket, once it has one.
    */
   takeSocket(above: () => Socket | undefined): Socket {
     assert(this.#reader === undefined && this.#above === undefined, "no read is pending");

@@ -14,7 +14,7 @@ import { isStreamSocketBound } from "./unix-datagrams.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
-/** The errors for a socket without a listener. macOS has the last for a file of another kind. */
+/** The errors for a socket without a listener. macOS reports the last one for a non-socket file. */
 const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED", "ENOTSOCK"];
 
 /**
@@ -83,7 +83,7 @@ function connectAndClose(path: string): Promise<void> {
 }
 
 /**
- * The connections to a process that is paused fill its queue. Linux then says EAGAIN, but Bun and
+ * Connections to a paused process fill its accept queue. Linux then reports EAGAIN, but Bun and
  * macOS report a refused connection, as for a dead socket.
  */
 async function hasFullQueue(path: string, ending: string): Promise<boolean> {

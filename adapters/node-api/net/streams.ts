@@ -21,8 +21,8 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
 export type DialTarget = Address | { readonly path: string };
 
 /**
- * A quiet connection is tested after this time, as in Go. Otherwise firewalls forget it, and a peer
- * that has lost its power is never noticed.
+ * An idle connection gets a keepalive probe after this time, as in Go. Otherwise firewalls drop it,
+ * and a peer that has lost power is never noticed.
  */
 export const keepAliveDelay: Millis = 15_000;
 
@@ -47,7 +47,7 @@ export function createStreams({ clock, names, admission, resourceExhaustion, ope
 
 interface StreamsOptions {
   readonly clock: Clock;
-  /** Called when there is a name for the first time. */
+  /** Called when the first name has to be resolved. */
   readonly names: () => DnsResolver;
   readonly admission: ConnectionAdmission;
   readonly resourceExhaustion: ExhaustionRetrier;
@@ -62,7 +62,7 @@ export interface SocketOptions extends DialOptions {
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
 export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTarget, options: SocketOptions): Promise<Socket> {
-  // After a long turn, the timer would fire before the runtime reports a connection that is there.
+  // After a long turn, the timer would fire before the runtime reports an established connection.
   const clock = pauseAwareClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;
   // Most connections need no name, and no command should load a resolver needlessly.
@@ -77,7 +77,7 @@ export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTar
   return dial(dependencies, to, options);
 }
 
-/** Connects to one place. The runtime resolves a name. */
+/** Connects to one target. If it is a name, the runtime resolves it. */
 export function connectTo(
   clock: Clock,
   to: DialTarget,
@@ -107,7 +107,7 @@ export function connectTo(
     };
     const fail = (error: AgentError): void => {
       settle();
-      // An attempt that was given up may still fail later. Nobody waits for that error.
+      // An abandoned attempt may still fail later. Nothing waits for that error.
       socket.on("error", () => {});
       socket.destroy();
       reject(error);
@@ -139,9 +139,9 @@ export function connectTo(
  */
 function isOutOfSlots(error: Error, to: DialTarget, from: string | undefined): boolean {
   const errno = errnoOf(error);
-  // All ports for connections to this address are in use; Deno says EINVAL. With IPv6, it usually
-  // means that this machine has no IPv6, which does not pass. An address that cannot be reached
-  // from `from` is EINVAL, too.
+  // All local ports for connections to this address are in use (Deno reports EINVAL). With IPv6,
+  // the error usually means that this machine has no IPv6, which is permanent. An address that
+  // cannot be reached from `from` is EINVAL, too.
   if (errno === "EADDRNOTAVAIL" || (errno === "EINVAL" && from === undefined)) return "host" in to && net().isIPv4(to.host);
   // On Bun, a connection without a file descriptor is refused.
   return errno === "ECONNREFUSED" && isOutOfFileDescriptors();

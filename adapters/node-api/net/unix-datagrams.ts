@@ -19,7 +19,10 @@ const monotonicClock = 1;
 const wrongSocketType = 91;
 const connectionRefused = 111;
 
-/** Never waits. Throws `not-supported` if nobody listens at the path, or takes nothing now. */
+/**
+ * Never blocks. Throws `not-supported` if nothing listens at the path, or the listener cannot
+ * accept data now.
+ */
 export function sendToSocket(path: string, text: string): void {
   const { socket, sendto, close, errno } = cLibrary();
   const message = utf8(text);
@@ -32,7 +35,7 @@ export function sendToSocket(path: string, text: string): void {
     throw new AgentError("not-supported", { message: `cannot write to ${path}: ${util().getSystemErrorName(-errorCode)}` });
 }
 
-/** Asks with a datagram socket, which the kernel rejects for its type without using the queue. */
+/** Probes with a datagram socket, which the kernel rejects for its type without using the queue. */
 export function isStreamSocketBound(path: string): boolean {
   const { socket, connect, close, errno } = cLibrary();
   const address = socketAddress(path);
@@ -43,14 +46,17 @@ export function isStreamSocketBound(path: string): boolean {
   throw new AgentError("not-supported", { message: `cannot connect to ${path}: ${util().getSystemErrorName(-errorCode)}` });
 }
 
-/** The system's monotonic clock, which other programs have, too. */
+/** The system's monotonic clock, which is shared with other programs. */
 export function monotonicMicros(): bigint {
   const time = new BigInt64Array(2);
   cLibrary().clock_gettime(monotonicClock, time);
   return (time[0] as bigint) * 1_000_000n + (time[1] as bigint) / 1000n;
 }
 
-/** A name that begins with "@" has no file. Its first byte is then 0, and it has no end mark. */
+/**
+ * A name that begins with "@" is abstract and has no file. Its first byte is then 0, and it is not
+ * NUL-terminated.
+ */
 function socketAddress(path: string): Uint8Array {
   const family = new Uint8Array(new Uint16Array([unixFamily]).buffer);
   const name = utf8(path);

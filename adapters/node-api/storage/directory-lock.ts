@@ -68,7 +68,7 @@ interface Holder {
   readonly namespace: string;
   readonly socket: string;
   readonly hasFileLock: boolean;
-  /** True if the holder went without the file lock. False for release 1.0.0-rc.1. */
+  /** True if the holder did not take the file lock. False for release 1.0.0-rc.1. */
   readonly sawLocalDisk: boolean;
 }
 
@@ -187,7 +187,7 @@ async function takeFileLock(
   );
 }
 
-/** Resolves with undefined if the file system has no sockets, and the file lock must do. */
+/** Resolves with undefined if the file system has no sockets, so only the file lock is used. */
 function listen({ sockets }: DataDirectory, own: OwnLocks): Promise<LivenessSocket | undefined> {
   return sockets.listen().catch((cause: unknown) => {
     if (own.file === undefined || !noSocketCodes.includes(errnoOf(cause) ?? "")) throw cause;
@@ -217,7 +217,7 @@ async function readLockState(target: DataDirectory, own?: LivenessSocket): Promi
   return { holder, hasFlockFile: entries.includes(fileLockName), dead, contenders, conflict };
 }
 
-/** Replaces what earlier processes have left. False if the attempt has to begin again. */
+/** Replaces what earlier processes have left behind. Returns false if the attempt must restart. */
 async function claim(target: DataDirectory, own: OwnLocks, { holder, dead }: LockState): Promise<boolean> {
   // A socket looks dead between bind and listen, so an earlier holder may have removed this one.
   // On Windows, its file appears only after that.
@@ -229,7 +229,7 @@ async function claim(target: DataDirectory, own: OwnLocks, { holder, dead }: Loc
     const content = `${process.pid} - - ${own.socket?.name ?? "-"} ${own.file === undefined ? "-" : fileLockName}\n`;
     await withFileHandle(file, () => file.writeFile(utf8(content)));
   } catch (error) {
-    // The kernel holds the lock, so a full disk may go without the file.
+    // The kernel holds the lock, so the file can be skipped on a full disk.
     if (isDiskFailure(storageFailed("write", error))) return true;
     if (errnoOf(error) !== "EEXIST") throw error;
     // Either the old file could not be removed, or release 1.0.0-rc.1 has started just now.
@@ -258,7 +258,7 @@ async function readHolder({ directory, fileSystem }: DataDirectory): Promise<Hol
 }
 
 /**
- * Release 1.0.0-rc.1 had no socket on Windows and at long paths. Such a holder has certainly ended
+ * Release 1.0.0-rc.1 had no socket on Windows and at long paths. Such a holder has certainly exited
  * if the machine has rebooted, or if no other process of its namespace has its ID.
  */
 async function hasEnded({ pid, start, namespace }: Holder): Promise<boolean> {

@@ -13,7 +13,7 @@ import { snapshotNamesNewestFirst } from "../../shared/storage/snapshot-file.ts"
 import { errnoOf } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";
 
-/** Some network file systems claim exabytes, which no number holds exactly. */
+/** Some network file systems report exabytes, which a JavaScript number cannot hold exactly. */
 const sizeBytesMax = 2 ** 50;
 
 interface Folders {
@@ -25,14 +25,14 @@ interface Folders {
 /** The size of each file by its name. */
 type Sizes = ReadonlyMap<string, number>;
 
-/** Returns `Storage.measureSpace`, or undefined if this process may not ask. */
+/** Returns `Storage.measureSpace`, or undefined if this process lacks the permission. */
 export function diskSpaceMeter({ root, log, snapshots }: Folders): (() => Promise<DiskSpace | undefined>) | undefined {
   if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
   let capacity: number | undefined;
   let listed: readonly [log: Sizes, snapshots: Sizes] = [new Map(), new Map()];
   const measure = async () => {
     const [logBefore, snapshotsBefore] = listed;
-    // The folder raft may be a volume of its own, and the first start has not made it yet.
+    // The raft directory may be a separate volume, and does not exist yet at the first start.
     const space = await measureFileSystem(log).catch((error: unknown) =>
       errnoOf(error) === "ENOENT" ? measureFileSystem(root) : Promise.reject(error),
     );
@@ -59,17 +59,17 @@ export function diskSpaceMeter({ root, log, snapshots }: Folders): (() => Promis
   };
 }
 
-/** Returns undefined if the system does not tell, or if this process may not ask. */
+/** Returns undefined if the system does not report it, or if this process lacks the permission. */
 export async function measureFileSystem(path: string) {
   if (!isGranted({ name: "sys", kind: "statfs" })) return undefined;
   const { bsize, blocks, bavail, files, ffree } = await fs.statfs(path);
-  // Some network and FUSE file systems answer with zeros.
+  // Some network and FUSE file systems report zeros.
   if (!(blocks > 0 && bsize > 0)) return undefined;
   const bytesOf = (count: number): number => Math.max(0, Math.min(sizeBytesMax, count * bsize));
   return { totalBytes: bytesOf(blocks), freeBytes: bytesOf(bavail), lacksInodes: files > 0 && ffree === 0 };
 }
 
-/** Asks for one file at a time, so that a disk that hangs holds only one thread. */
+/** Queries one file at a time, so that a disk that hangs blocks only one thread. */
 async function sizesIn(folder: string): Promise<Sizes> {
   const sizes = new Map<string, number>();
   for (const name of (await unlessMissing(fs.readdir(folder))) ?? []) {

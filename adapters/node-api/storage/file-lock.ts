@@ -45,7 +45,7 @@ export interface FileLock {
   close(): Promise<void>;
 }
 
-/** Resolves with undefined if another process holds the lock, or this one. */
+/** Resolves with undefined if the lock is already held, by another process or by this one. */
 export async function tryLockFile(
   fileSystem: FileSystem,
   path: string,
@@ -97,15 +97,15 @@ function tryLockWithKernel32(path: string): FileLock | undefined {
 }
 
 /**
- * The file stays, so after one run with sudo it would keep out the agent's own user. `file` must be
- * new, because that user could make an existing name a link to any file.
+ * The file is never removed, so after one run with sudo it would lock out the agent's own user.
+ * `file` must be new, because that user could make an existing name a link to any file.
  */
 async function giveToDirectoryOwner(file: FileHandle, path: string): Promise<FileHandle> {
   try {
     const { uid, gid } = await stat(dirname(path));
     if (uid !== 0 && (await file.stat()).uid === 0) await file.chown(uid, gid);
   } catch {
-    // Some file systems have no owners, and the lock works without.
+    // Some file systems have no owners. The lock works anyway.
   }
   return file;
 }
@@ -119,7 +119,10 @@ export function tryFlock(descriptor: number, mode: keyof typeof flockOperations)
   return false;
 }
 
-/** Undefined if unknown, as on other systems than Linux, where a file lock needs no library. */
+/**
+ * Returns undefined if unknown, as on systems other than Linux. On those, a file lock needs no
+ * library.
+ */
 export async function isOnLocalDisk(fileSystem: FileSystem, path: string): Promise<boolean | undefined> {
   if (process.platform !== "linux" || !isGranted({ name: "sys", kind: "statfs" })) return undefined;
   return fileSystem.statfs(path).then(

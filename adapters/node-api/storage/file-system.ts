@@ -42,7 +42,10 @@ const directorySyncFlags = isWindows ? "r+" : "r";
 /** libuv's UV_FS_O_EXLOCK, with which Windows shares the file with nobody. */
 export const windowsLockFlag = 0x1000_0000;
 
-/** The same calls, but they wait for free file descriptors or memory, and for a file in use. */
+/**
+ * Wraps the calls so that they retry while descriptors or memory are exhausted, or a file is in
+ * use.
+ */
 export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: ExhaustionRetrier): FileSystem {
   const retrying = <Args extends unknown[], Result>(
     call: (...args: Args) => Promise<Result>,
@@ -52,7 +55,7 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
   };
   return {
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
-    // A lock that is held is an answer, which its caller needs at once.
+    // A lock that is already held is a result that the caller needs at once, so it is not retried.
     open: (path, flags, mode) =>
       Number(flags) & windowsLockFlag
         ? resourceExhaustion.outlast(() => fileSystem.open(path, flags, mode))
@@ -65,7 +68,7 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
   };
 }
 
-/** The same calls, but those that can change something wait for `permit`, and fail with it. */
+/** Wraps the calls so that those that modify anything wait for `permit`, and fail if it rejects. */
 export function writeGatedFileSystem(fileSystem: FileSystem, permit: () => Promise<void>): FileSystem {
   const guarded = <Args extends unknown[], Result>(call: (...args: Args) => Promise<Result>) => {
     return (...args: Args) => permit().then(() => call.apply(fileSystem, args));
@@ -212,8 +215,8 @@ export async function makeMissingDirectories(fileSystem: Pick<FileSystem, "mkdir
       await fileSystem.mkdir(path, { mode: directoryMode });
       return path;
     } catch (error) {
-      // The error alone is not enough: for an existing directory, some systems report others than
-      // EEXIST.
+      // The error alone is not enough: for an existing directory, some systems report errors other
+      // than EEXIST.
       if (errnoOf(error) !== "ENOENT" && (await isDirectory(path))) return undefined;
       throw error;
     }
@@ -234,7 +237,7 @@ async function isDirectory(path: string): Promise<boolean> {
   );
 }
 
-/** Words an error of the disk so that it helps an operator. */
+/** Wraps a disk error in a message that helps an operator. */
 export function storageFailed(what: string, cause: unknown): AgentError {
   if (cause instanceof AgentError) return cause;
   const full = ["ENOSPC", "EDQUOT"].includes(errnoOf(cause) ?? "") ? ". Free some space" : "";

@@ -15,7 +15,7 @@ export function createFileWatchOfDisk(clock: Clock, resourceExhaustion: Exhausti
 async function look(path: string, resourceExhaustion: ExhaustionRetrier): Promise<string> {
   const own = await mark(path);
   if (own !== "directory") return own;
-  // To open the directory takes a file descriptor. Without one, it would seem to be empty.
+  // Opening the directory takes a file descriptor. Without one, it would seem to be empty.
   const names = await resourceExhaustion.outlast(() => fs().promises.readdir(path)).catch(() => []);
   const marks = await Promise.all(names.sort().map((name) => mark(`${path}/${name}`)));
   return names.map((name, at) => `${name} ${marks[at]}`).join("\n");

@@ -27,7 +27,7 @@ import {
 } from "./file-system.ts";
 import { isLivenessSocketName } from "./liveness-socket.ts";
 
-/** Most bytes of a file. A larger one was not written by the agent. */
+/** The maximum size of a file. A larger one was not written by the agent. */
 const fileBytesMax = 64 * 1024 * 1024;
 /** Names of the files that `replaceFile` leaves behind if its process is killed. */
 const unfinishedPattern = /\.proconsul-\d+-\d+\.tmp$/;
@@ -57,17 +57,17 @@ async function writeAll(handle: FileHandle, content: Bytes): Promise<void> {
 export class NodeFileStore implements FileStore {
   readonly #root: string;
   readonly #fileSystem: FileSystem;
-  /** Folders that exist and are durable. */
+  /** Directories that exist and are durable. */
   readonly #made = new Set<string>();
-  /** Files and folders that are neither listed nor changed here, because they belong to others. */
+  /** Files and directories that belong to other components, and are neither listed nor changed. */
   readonly #reserved: ReadonlySet<string>;
   /**
    * The last unfinished change of each name. Changes of the same name are made one after the other.
    */
   readonly #pending = new Map<string, Promise<void>>();
-  /** By folder, the changes that wait for the same sync, while others may still join them. */
+  /** For each directory, the changes that wait for the same sync, while others may still join. */
   readonly #groups = new Map<string, { readonly changes: Promise<void>[]; readonly synced: Promise<void> }>();
-  /** By folder, its sweep. Undefined while this store does not sweep. */
+  /** The sweep of each directory. Undefined while this store does not sweep. */
   #swept: Map<string, Promise<void>> | undefined;
 
   constructor(root: string, reserved: readonly string[], fileSystem: FileSystem = nodeFileSystem) {
@@ -112,8 +112,8 @@ export class NodeFileStore implements FileStore {
   }
 
   delete(name: string): Promise<void> {
-    // The folder is synced even if the file is missing, because an earlier removal may have failed
-    // to do so.
+    // The directory is synced even if the file is missing, because an earlier removal may have
+    // failed to sync it.
     return this.#inTurn(name, "remove", (path) =>
       this.#changeName(path, this.#fileSystem.unlink(path).catch(ignoreMissing)).catch(ignoreMissing),
     );
@@ -130,8 +130,9 @@ export class NodeFileStore implements FileStore {
   }
 
   /**
-   * Call this first, and only with the lock of the directory. From now on, each folder is swept
-   * before its first use. Other folders, such as `lost+found` or a backup, are never opened.
+   * Call this first, and only while holding the data directory's lock. From then on, each directory
+   * is swept before its first use. Other directories, such as `lost+found` or a backup, are never
+   * opened.
    */
   async sweep(): Promise<void> {
     this.#swept = new Map();
@@ -163,8 +164,8 @@ export class NodeFileStore implements FileStore {
 
   /**
    * Adds the names that start with `prefix` and lie below `folder`, which is "" or ends in "/". A
-   * symbolic link is a name of its own and is not followed. So is a further folder that this user
-   * may not read: its name ends in "/".
+   * symbolic link is listed and not followed. So is a subdirectory that this user may not read,
+   * whose name then ends in "/".
    */
   async #collect(folder: string, prefix: string, names: string[]): Promise<void> {
     const directory = join(this.#root, folder);
@@ -205,8 +206,8 @@ export class NodeFileStore implements FileStore {
   }
 
   /**
-   * Resolves when `change` is done and its folder is synced. The sync also serves all changes that
-   * begin in the folder before this one ends.
+   * Resolves when `change` is done and its directory is synced. The sync also covers all changes
+   * that begin in the directory before this one finishes.
    */
   async #changeName(path: string, change: Promise<void>): Promise<void> {
     const folder = dirname(path);

@@ -15,7 +15,10 @@ const interrupted = 4;
 const notSupported = 45;
 const attemptsMax = 100;
 
-/** Answers each descriptor with 0 or an error number. Bun's foreign calls block their thread. */
+/**
+ * A worker that replies to each descriptor with 0 or an error number. It is needed because Bun's
+ * foreign calls block their thread.
+ */
 const workerSource = `
 const { parentPort, workerData } = require("node:worker_threads");
 const { dlopen, read } = require("bun:ffi");
@@ -36,7 +39,7 @@ export function withFullSync(open: typeof promises.open, library = "/usr/lib/lib
   return async (path, flags, mode) => {
     const handle = await open(path, flags, mode);
     // fsync comes first, so that a large file does not hold up the thread. As in Go, it is also
-    // enough where the file system answers ENOTSUP, as SMB does.
+    // enough where the file system returns ENOTSUP, as SMB does.
     const fsync = handle.sync.bind(handle);
     return Object.assign(handle, {
       sync: () => fsync().then(() => flush(handle.fd)),
@@ -47,7 +50,7 @@ export function withFullSync(open: typeof promises.open, library = "/usr/lib/lib
 
 function createFlusher(library: string): (descriptor: number) => Promise<void> {
   let worker: Worker | undefined;
-  /** In the order of the answers. The limit on open files bounds it. */
+  /** In the order of the worker's replies. The limit on open files bounds this list. */
   const waiting: ((error?: Error) => void)[] = [];
   const start = (): Worker => {
     let reason = "its thread has ended";

@@ -47,12 +47,12 @@ export function isLivenessSocketName(name: string): boolean {
   return namePattern.test(name);
 }
 
-/** Only a socket that `use` has opened may be used after it has ended. */
+/** After `use` has finished, only a socket that it has opened may still be used. */
 export async function withLivenessSockets<Result>(
   directory: string,
   use: (sockets: LivenessSockets) => Promise<Result>,
 ): Promise<Result> {
-  // Deno would throw its own refusal in a later turn, where it ends the process.
+  // Deno would throw its own permission error in a later turn, where it exits the process.
   if (!requestPermission({ name: "net" }))
     throw new Error("its lock is a socket, which requires net access. Run again with the --allow-net flag, without hosts");
   const { path, close } = isWindows ? { path: "\\\\.\\pipe", close: async () => {} } : await shortPathTo(directory);
@@ -81,7 +81,7 @@ async function listen(directory: string, shortPath: string): Promise<LivenessSoc
   return { name, close };
 }
 
-/** Other users must be able to see that the socket is dead. The directory limits who gets to it. */
+/** Other users must be able to see that the socket is dead. The directory restricts access. */
 async function openToAllUsers(path: string, isReplaceable: boolean): Promise<void> {
   if (!isReplaceable) await fs.chmod(path, 0o666);
 }
@@ -113,7 +113,7 @@ async function listenOnDeno(path: string): Promise<() => Promise<void>> {
 async function shortPathTo(directory: string): Promise<{ readonly path: string; close(): Promise<void> }> {
   const fits = (path: string): boolean => Buffer.byteLength(join(path, newName())) <= pathBytesMax;
   if (fits(directory)) return { path: directory, close: async () => {} };
-  // A container often has no temporary folder that it can write.
+  // A container often has no writable temporary directory.
   if (ifReadable("/proc/self/fd", existsSync) === true) {
     const handle = await nodeFileSystem.open(directory, "r");
     return { path: `/proc/self/fd/${handle.fd}`, close: () => handle.close() };
@@ -125,7 +125,7 @@ async function shortPathTo(directory: string): Promise<{ readonly path: string; 
     return { path, close: () => fs.unlink(path).catch(() => undefined) };
   } catch (cause) {
     const room = pathBytesMax - newName().length - 1;
-    // Go's text would make a full temporary folder look like a full data directory.
+    // Go's text would make a full temporary directory look like a full data directory.
     const reason = errnoOf(cause) ?? goErrorText(cause);
     throw new AgentError("storage-failed", {
       cause,

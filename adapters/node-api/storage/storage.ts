@@ -119,7 +119,7 @@ class DirectoryClaim {
     this.#options = options;
   }
 
-  /** May be called again after it has rejected. Callers at the same time share their attempts. */
+  /** May be called again after it has rejected. Concurrent callers share their attempts. */
   take(): Promise<void> {
     // An attempt in progress may have failed before this call, on a disk that has recovered since.
     return this.#taken === undefined ? this.#sharedAttempt() : this.#sharedAttempt().catch(() => this.#sharedAttempt());
@@ -147,7 +147,7 @@ class DirectoryClaim {
     const root = this.#root;
     const fileSystem = this.#fileSystem;
     const { clock, logger } = this.#options;
-    // The lock comes before this error, because it may say that another agent uses the directory.
+    // Try the lock before reporting this error, because another agent may be using the directory.
     const unmade = await makeDurableDirectory(fileSystem, root).catch((error: unknown) =>
       storageFailed(`use ${root} as data directory`, error),
     );
@@ -166,7 +166,7 @@ class DirectoryClaim {
   }
 }
 
-/** Consul may have a folder raft/wal, too, but its segments have other names. */
+/** Consul may also have a raft/wal directory, but its segments have different names. */
 async function hasLog(root: string, fileSystem: FileSystem): Promise<boolean> {
   const path = join(root, "raft", "wal");
   try {

@@ -1,10 +1,12 @@
-/** Asks the operating system for the value that it changes at each boot. */
+/** Reads the ID that the operating system changes at each boot. */
 import { readOptionalText } from "./permissions.ts";
 import { outputOf, windowsProgram } from "./system-program.ts";
 
 const windowsKey = "HKLM\\SYSTEM\\CurrentControlSet\\Control\\Session Manager\\Memory Management\\PrefetchParameters";
 
-/** Implements `Runtime.bootId`. The time of the boot would not do: it moves if a clock is set. */
+/**
+ * Implements `Runtime.bootId`. The boot time is unsuitable, because setting the clock changes it.
+ */
 export async function bootId(): Promise<string | undefined> {
   if (process.platform === "darwin") return outputOf("/usr/sbin/sysctl", ["-n", "kern.bootsessionuuid"]);
   if (process.platform !== "win32") return readOptionalText("/proc/sys/kernel/random/boot_id")?.trim() || undefined;

@@ -19,7 +19,7 @@ export function cLibrary(): CLibrary {
   }
 }
 
-/** The name of glibc. musl answers to it, too. */
+/** The file name of glibc. musl accepts it, too. */
 const file = "libc.so.6";
 const wanted = { ...signatures, __errno_location: { parameters: [], result: "pointer" } } as const;
 
@@ -111,7 +111,7 @@ function installedKoffi(): Koffi {
   }
 }
 
-/** Native code loads only from a file. It lies for a moment in a folder of this user alone. */
+/** Native code loads only from a file, so it is written briefly to a private directory. */
 function embeddedKoffi(): Koffi {
   const folder = fs().mkdtempSync(`${os().tmpdir()}/consul-`);
   try {

@@ -91,12 +91,12 @@ export function socketErrorText(error: unknown, at: { readonly host: string } | 
 }
 
 /**
- * Codes of system errors that mean: not now. This process, or the whole machine, has no file
- * descriptor, process, buffer or memory left for a moment. Nothing was done.
+ * The codes of transient system errors. This process, or the whole machine, is temporarily out of
+ * file descriptors, processes, buffers or memory. The call had no effect.
  */
 const exhaustionCodes = new Set(["EMFILE", "ENFILE", "EAGAIN", "ENOBUFS", "ENOMEM"]);
 
-/** True if the same could succeed a moment later. */
+/** True if the same call could succeed a moment later. */
 export function isResourceExhaustion(error: unknown): boolean {
   const code = errnoOf(error);
   return code === "exhausted" || (code !== undefined && exhaustionCodes.has(code));
@@ -129,7 +129,7 @@ export function bindErrorCode(error: unknown, port: number): ErrorCode {
 }
 
 /**
- * Words the error like Go's os/exec, which looks up a bare name in $PATH and starts a path as it
+ * Formats the error like Go's os/exec, which looks up a bare name in $PATH and starts a path as it
  * is.
  */
 export function processStartError(file: string, cause: unknown): Error {

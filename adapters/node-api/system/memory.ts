@@ -29,7 +29,7 @@ export const v8Memory: Memory = {
   },
 };
 
-/** V8's own figure includes the young generation, which is much beside a small old one. */
+/** V8's own figure includes the young generation, which is large compared to a small old one. */
 function heapLimit(): number {
   const env = grantedEnvironment();
   const flags = [env["NODE_OPTIONS"], env["DENO_V8_FLAGS"], ...process.execArgv].join(" ");
@@ -39,12 +39,12 @@ function heapLimit(): number {
 
 const twoToEightDigits = /^[1-9]\d{1,7}$/;
 
-/** Converts a value of CONSUL_MEMORY_MIB to bytes. Returns undefined if it is no valid size. */
+/** Converts a value of CONSUL_MEMORY_MIB to bytes. Returns undefined if it is not a valid size. */
 export function parseMemoryLimit(mebibytes: string): number | undefined {
   return twoToEightDigits.test(mebibytes) ? Number(mebibytes) * mebibyte : undefined;
 }
 
-/** CONSUL_MEMORY_MIB overrides what the system says. Throws `config-invalid` if it is no size. */
+/** CONSUL_MEMORY_MIB overrides the system's limit. Throws `config-invalid` if it is not a size. */
 export function processMemoryLimit(): number {
   const given = grantedEnvironment()["CONSUL_MEMORY_MIB"] ?? "";
   const limit = parseMemoryLimit(given);

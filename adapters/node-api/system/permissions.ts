@@ -22,22 +22,22 @@ type Permissions = Record<"querySync" | "requestSync", (permission: Permission) 
 
 const permissions = (globalThis as { readonly Deno?: { readonly permissions: Permissions } }).Deno?.permissions;
 
-/** Never asks the user. */
+/** Never prompts the user. */
 export function isGranted(permission: Permission): boolean {
   return permissions === undefined || permissions.querySync(permission).state === "granted";
 }
 
-/** Asks the user, if Deno may do that. */
+/** Prompts the user, if Deno is allowed to. */
 export function requestPermission(permission: Permission): boolean {
   return permissions === undefined || permissions.requestSync(permission).state === "granted";
 }
 
-/** Asked once, because every datagram passes here. */
+/** Checked once, because every datagram passes through here. */
 const hasWholeNetwork = isGranted({ name: "net" });
 
 /**
  * Throws `permission-denied` unless this process may use the address. Deno's node:net and
- * node:dgram throw their own refusal in a later turn, where it ends the process.
+ * node:dgram throw their own permission error in a later turn, where it exits the process.
  */
 export function requireNetPermission(address: Address): void {
   if (hasWholeNetwork || requestPermission({ name: "net", host: formatAddress(address) })) return;

@@ -1,4 +1,6 @@
-/** The resources of this process. Only Linux tells more than CPU time and resident memory. */
+/**
+ * The resource usage of this process. Only Linux reports more than CPU time and resident memory.
+ */
 import { readdir } from "node:fs/promises";
 import type { ProcessUsage } from "../../../core/ports/host.ts";
 import { isGranted, readOptionalText } from "./permissions.ts";
@@ -28,7 +30,7 @@ function residentBytes(): number | undefined {
   try {
     return process.memoryUsage().rss;
   } catch {
-    // It reads a file, for which there may be no descriptor.
+    // The call reads a file, and there may be no free descriptor.
     return undefined;
   }
 }

@@ -13,12 +13,12 @@ const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 const firstPause: Millis = 10;
 const longestPause: Millis = 500;
-/** Most time that something waits for resource exhaustion to pass. */
+/** The maximum time to wait for resource exhaustion to pass. */
 const retryTimeout: Millis = 60_000;
 
-/** Most time that a call waits for another program to close a file. */
+/** The maximum time that a call waits for another program to close a file. */
 const sharingTimeout: Millis = 5000;
-/** Windows' errors for opening such a file, and for changing its name. */
+/** Windows' errors for opening or renaming a file that another program has open. */
 const sharingCodes = { open: ["EBUSY"], change: ["EBUSY", "EPERM", "EACCES"] };
 
 /** Whether this process can open no further file at the moment. */
@@ -44,8 +44,8 @@ export class ExhaustionRetrier {
   }
 
   /**
-   * Does `act`, and repeats it while it fails for lack of resources, for up to `timeout` or a
-   * minute. `act` receives what is left of `timeout`. Rejects with its last error.
+   * Calls `act`, and retries while it fails for lack of resources, for up to `timeout` or a minute.
+   * `act` receives the remaining time. Rejects with its last error.
    */
   async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
     const began = this.#clock.monotonic();

@@ -38,7 +38,7 @@ export interface SafePath {
 
 /**
  * For calls that act on a name and never follow it, such as mkdir, rename, unlink and bind. Rejects
- * if the way to its directory is unsafe.
+ * if the path to its directory is unsafe.
  */
 export async function openSafeName(path: string): Promise<SafePath> {
   if (!isRoot()) return { path, close: async () => {} };
@@ -250,14 +250,14 @@ class Resolver {
   }
 }
 
-/** Whether another user than root can replace or create this entry of the directory. */
+/** Whether a user other than root can replace or create this entry of the directory. */
 function isReplaceable(directory: Stats, entry: Stats | undefined): boolean {
   if (directory.uid !== 0) return true;
   if ((directory.mode & othersWrite) === 0) return false;
   return (directory.mode & sticky) === 0 || entry?.uid !== 0;
 }
 
-/** Whether the entry is a third user's, in a directory such as /tmp. */
+/** Whether the entry belongs to a third user, in a directory such as /tmp. */
 function isStrangerIn(directory: Stats, entry: Stats): boolean {
   return (directory.mode & sticky) !== 0 && entry.uid !== 0 && entry.uid !== directory.uid;
 }

@@ -1,4 +1,4 @@
-/** Asks a program of the operating system for a fact that no runtime reports. */
+/** Runs a system program to get information that no runtime reports. */
 import type { Millis } from "../../../core/types/ids.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, isGranted } from "./permissions.ts";
@@ -19,7 +19,7 @@ export async function outputOf(program: string, args: readonly string[]): Promis
   }).catch(() => undefined); // Node's permission model refuses by throwing
 }
 
-/** Like `outputOf`, but waits on this thread. */
+/** Like `outputOf`, but blocks this thread. */
 export function outputOfSync(program: string, args: readonly string[]): string | undefined {
   if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
   try {
@@ -30,7 +30,9 @@ export function outputOfSync(program: string, args: readonly string[]): string |
   }
 }
 
-/** The full path, because Windows would look for a bare name in the current folder first. */
+/**
+ * Returns the full path, because Windows would search the current directory first for a bare name.
+ */
 export function windowsProgram(name: string): string {
   return `${grantedEnvironment()["SystemRoot"] ?? "C:\\Windows"}\\System32\\${name}.exe`;
 }

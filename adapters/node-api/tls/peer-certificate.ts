@@ -1,4 +1,4 @@
-/** Questions about certificates, answered by the runtime's own X.509 library. */
+/** Inspects certificates with the runtime's own X.509 library. */
 import type { X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { splitCertificates } from "../../../core/codec/pem.ts";
@@ -50,7 +50,7 @@ const issuerMismatch =
 /** A peer without a certificate, or with one that the handshake has not verified. */
 export const unverifiedPeer: PeerCertificate = { isFor: () => false, isFrom: () => false, uris: () => [] };
 
-/** Reads the chain at the first question, because most connections are asked none. */
+/** Reads the chain on first use, because most connections never need it. */
 export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
   let chain: readonly X509Certificate[] | undefined;
   const withChain = <Result>(otherwise: Result, inspect: (chain: readonly X509Certificate[]) => Result): Result => {
@@ -69,7 +69,7 @@ export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
     isFrom: (authorities) => withChain(false, (links) => findTrustPath(links, authorities) !== undefined),
     uris() {
       try {
-        // A proxy asks this of every peer, and parsing the chain costs as much as the handshake.
+        // A proxy needs this for every peer, and parsing the chain costs as much as the handshake.
         return urisIn(socket.getPeerCertificate().subjectaltname ?? "");
       } catch {
         return [];
@@ -84,7 +84,7 @@ function urisIn(names: string): readonly string[] {
   return uris.map((uri) => (uri.startsWith('"') ? JSON.parse(uri) : uri));
 }
 
-/** The certificates that the peer has shown, its own first. */
+/** The certificates that the peer has presented, its own first. */
 export function chainOf(socket: TLSSocket): readonly X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let link = socket.getPeerCertificate(true); link?.raw && chain.length < chainLengthMax; link = link.issuerCertificate) {

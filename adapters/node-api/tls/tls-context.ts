@@ -1,4 +1,4 @@
-/** Keeps the contexts of TLS, because making one costs more than the handshake that needs it. */
+/** Caches TLS contexts, because creating one costs more than the handshake that needs it. */
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import type { TlsOptions } from "../../../core/ports/streams.ts";
 import { deepEqual } from "../../../core/values/same.ts";
@@ -32,7 +32,8 @@ export function contextFor(side: "client" | "server", options: TlsOptions): Secu
     ...(keyPem !== undefined && { key: keyPem }),
     ...(suites.length > 0 && { ciphers: suites.join(":") }),
     minVersion: versionMin,
-    // Old devices must be checked, too. A client that verifies nobody loses nothing by their TLS.
+    // Health checks must also reach old devices. A client that does not verify its peer loses
+    // nothing by allowing their old TLS versions.
     ...(side === "client" && !options.verifyPeer && options.versionMin === undefined && oldVersions),
     honorCipherOrder: side === "server",
     // A ticket would outlive its certificate, and a renegotiation could swap that unverified.

@@ -25,7 +25,7 @@ const provenMax = 16_384;
 /** Hashes of certificates that passed a full handshake. Deno's sessions span the process too. */
 const proven = new LruCache<string, true>(provenMax);
 
-/** For a peer that the runtime has accepted. Rejects with the reason why it is not believed. */
+/** Verifies a peer that the runtime has accepted. Rejects with the reason why it is not trusted. */
 export async function reverifyPeer(socket: TLSSocket, authorities: readonly string[], now: EpochMillis): Promise<void> {
   const isResumed = socket.isSessionReused();
   const path = findTrustPath(chainOf(socket), authorities);

@@ -46,7 +46,7 @@ export function serverHandshake(connection: Duplex, options: TlsOptions, handsha
       server.off("secureConnection", onSecure).off("tlsClientError", reject);
       connection.off("close", onClose);
       if (idle.unshift({ context, key, server }) > idleMax) idle.pop();
-      // An error must find a listener while the peer is checked.
+      // An error listener must be attached while the peer is verified.
       resolve(socket.on("error", reject));
     };
     server.on("secureConnection", onSecure).on("tlsClientError", reject);

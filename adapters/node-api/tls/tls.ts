@@ -27,7 +27,9 @@ const sessionBytes = 48 * 1024;
 const handshakeBytes = 128 * 1024;
 
 export interface ClientTlsOptions extends TlsOptions {
-  /** `serverName` is only sent, because `rejectReason` checks the names. */
+  /**
+   * If true, `serverName` is sent but not verified here, because `rejectReason` checks the names.
+   */
   readonly skipsNameCheck?: boolean;
 }
 
@@ -122,7 +124,7 @@ function demandSuite(socket: TLSSocket, { cipherSuites = [] }: TlsOptions): void
   if (!cipherSuites.map(openSslName).includes(name)) throw new Error(`the cipher suite ${name} is not among tls_cipher_suites`);
 }
 
-/** Rejects only with `verifyPeer`. Otherwise a bad certificate counts as none. */
+/** Rejects only with `verifyPeer`. Otherwise an invalid certificate is treated as absent. */
 async function verifiedPeer(
   clock: Clock,
   socket: TLSSocket,
@@ -153,20 +155,20 @@ function clientHandshake(
       socket: dependencies,
       rejectUnauthorized: verifyPeer,
       ...alpnOptionsOf(options),
-      // An address is compared with the certificate, but TLS has no place to name it to the server.
+      // An IP address is compared with the certificate, but cannot be sent as the TLS server name.
       ...(serverName === undefined ? {} : net().isIP(serverName) === 0 ? { servername: serverName } : { host: serverName }),
       // If there is no name to compare with, only the certificate chain is verified. That is
       // Consul's verify_outgoing without verify_server_hostname.
       ...(serverName === undefined || options.skipsNameCheck ? { checkServerIdentity: () => undefined } : {}),
     });
     socket.once("secureConnect", () => resolve(socket));
-    // A socket that has refused a certificate no longer shows it.
+    // A socket that has rejected a certificate no longer exposes it.
     let shown: CertificateDates | undefined;
     if (verifyPeer)
       socket.prependOnceListener("secure", () => {
         shown = socket.getPeerCertificate();
       });
-    // This listener stays, because an error after the refusal would have no other one.
+    // This listener stays, because an error after the rejection would otherwise be unhandled.
     socket.on("error", (error) => reject(withValidityTimes(error, shown, clock.wall())));
     socket.once("close", () => reject(new Error("EOF")));
   });

@@ -6,21 +6,21 @@ import { ChunkReader } from "./chunks.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";
 
-/** Most bytes of a body that are read before the handler asks for the body. */
+/** The most bytes of a body that are read before the handler requests the body. */
 const readAheadBytesMax = 65_536;
 /**
- * Most bytes of a body that are read and dropped after the answer, so that the connection can go
- * on. The same as in Go.
+ * The most bytes of a body that are read and discarded after the response, so that the connection
+ * can be reused. The same as in Go.
  */
 const droppedBodyBytesMax = 262_144;
 
 /** The connection that a body comes from, as far as the body controls it. */
 export interface BodyFlowControl {
-  /** Called when the body wants more bytes, or no more for now, so the client must wait. */
+  /** Called when the body is ready for more bytes, or when the client must pause. */
   flowChanged(): void;
-  /** Tells the client to send the body, for which it has waited. */
+  /** Sends "100 Continue" to a client that is waiting to send the body. */
   sendContinue(): void;
-  /** The client's next turn, if the server is busy. Rejects if the client is gone before that. */
+  /** Waits for the client's next turn, if the server is busy. Rejects if the client disconnects. */
   turn(): Promise<void> | undefined;
 }
 
@@ -74,8 +74,8 @@ export class RequestBody {
   }
 
   /**
-   * Takes bytes that arrived, and returns those that follow the body. Throws `bad-request` if the
-   * body is malformed, and `rate-limited` if the client holds too much memory.
+   * Consumes bytes that have arrived, and returns those that follow the body. Throws `bad-request`
+   * if the body is malformed, and `rate-limited` if the client holds too much memory.
    */
   arrived(bytes: Bytes): Bytes {
     const length = this.#chunks?.read(bytes, this.#take) ?? Math.min(bytes.length, this.#left);
@@ -87,12 +87,12 @@ export class RequestBody {
   }
 
   /**
-   * The whole body. Rejects with `too-large` beyond `bytesMax`, and with the reason for which the
-   * request ended.
+   * Resolves with the whole body. Rejects with `too-large` beyond `bytesMax`, or with the reason
+   * why the request was aborted.
    */
   async read(bytesMax: number): Promise<Bytes> {
     const content = await this.#collect(bytesMax);
-    // The handler will parse it without a pause, and many bodies may end at the same moment.
+    // The handler will parse the body without yielding, and many bodies may complete at once.
     await this.#source.turn();
     return content;
   }
@@ -110,7 +110,9 @@ export class RequestBody {
     });
   }
 
-  /** Yields the body, which stays "unasked", as it arrives. Throws as `read` rejects. */
+  /**
+   * Yields the body as it arrives, and stays in the state "unasked". Throws the errors of `read`.
+   */
   async *pieces(bytesMax: number): AsyncGenerator<Bytes> {
     for (let length = 0; ; ) {
       if (this.#state === "dropped") throw this.#failure ?? cancelledError();
@@ -130,7 +132,7 @@ export class RequestBody {
     }
   }
 
-  /** The rest is read only to find its end. */
+  /** Discards the rest of the body. It is read only to find its end. */
   drop(): void {
     this.#state = "dropped";
     this.#bytes.release();

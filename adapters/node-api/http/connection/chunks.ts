@@ -2,10 +2,7 @@ import type { Bytes } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { token } from "./grammar.ts";
 
-/**
- * Most bytes that one body may have in extensions of its chunks and in its trailer. They are read
- * and mean nothing here.
- */
+/** The maximum size of one body's chunk extensions and trailer. They are read and ignored. */
 const asideBytesMax = 16_384;
 /** A size has at most this many digits. That is enough for 2^52 bytes, and safe for `number`. */
 const sizeDigitsMax = 13;
@@ -78,7 +75,7 @@ export class ChunkReader {
     return at;
   }
 
-  /** Where the reader is after this byte. */
+  /** Returns the parser's state after this byte. */
   #after(byte: number): ParserState {
     switch (this.#state) {
       case "size":
@@ -128,7 +125,7 @@ export class ChunkReader {
     throw malformed();
   }
 
-  /** A text that means nothing here goes on up to CR. */
+  /** Skips ignored text up to the next CR. */
   #afterText(byte: number, here: ParserState, end: ParserState): ParserState {
     return byte === carriageReturn ? end : this.#afterVisible(byte, here);
   }

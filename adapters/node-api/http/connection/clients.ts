@@ -14,9 +14,11 @@ export interface Client {
   readonly account: ConnectionAccount;
 }
 
-/** A connection's part in what its client has. */
+/**
+ * A client as one admitted connection sees it. The connection counts against the client's limits.
+ */
 export interface AdmittedClient extends Client {
-  /** Must be called once, when the connection has ended. */
+  /** Must be called once, when the connection has closed. */
   left(): void;
 }
 

@@ -27,13 +27,13 @@ import {
 } from "./http-connection.ts";
 import { IncomingRequest } from "./request.ts";
 
-/** These are about a connection of HTTP/1.1, and must not be sent in HTTP/2. */
+/** Connection-specific headers of HTTP/1.1, which must not be sent in HTTP/2. */
 const hopByHop: ReadonlySet<string> = new Set(["connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"]);
 
-/** The charge for a stream covers an answer up to this size. */
+/** The charge for a stream covers a response up to this size. */
 const uncountedBytesMax = 4096;
 
-/** One request and its answer. */
+/** One request and its response. */
 export class Exchange implements BodyFlowControl, TimeoutTarget {
   since: Millis;
   /** The handler has asked for "Connection: close". */
@@ -78,7 +78,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     return queue.mustWait() ? queue.wait(this.#client.address.host, this.#stream.cancel) : undefined;
   }
 
-  /** Resolves when the handler has ended, and its answer is sent or the client is gone. */
+  /** Resolves when the handler has finished, and its response is sent or the client is gone. */
   async run(): Promise<void> {
     const { account } = this.#client;
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
@@ -95,7 +95,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
       else await this.#send(response, head.method === "HEAD").finally(() => account.release(whole));
     } catch (error) {
       this.#failure(error);
-      // The head may have been sent, so only a reset can show that the answer is incomplete.
+      // The head may have been sent, so only a reset can show that the response is incomplete.
       this.destroy();
     } finally {
       request.release();
@@ -108,7 +108,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     return this.#send({ status, headers: plainTextHeaders, body: utf8(body) }, false);
   }
 
-  /** A write has been carried out by now, and a 429 would make its client repeat it. */
+  /** A write has already been applied by now, and a 429 would make its client repeat it. */
   async #refuseResponse({ method }: RequestHead): Promise<void> {
     if (method === "GET" || method === "HEAD") await this.#refuse(tooMuchUnread);
     else this.destroy();
@@ -130,7 +130,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     const framing = new StreamFraming();
     const body = new RequestBody(head, this.#client.account, this, framing);
     this.#body = body;
-    // A refusal ends the stream, and that ends the handler.
+    // A rejection closes the stream, which cancels the handler.
     this.#receive(body, framing, head)
       .catch((error: unknown) => (this.#stream.cancel.aborted ? undefined : this.#refuse(parseFailureOf(error))))
       .catch(() => this.destroy());
@@ -207,7 +207,7 @@ class StreamFraming implements Framing {
   }
 }
 
-/** Writes the headers as a head of HTTP/1.1, and reads that (RFC 9113, 8.2 and 8.3). */
+/** Converts the headers to an HTTP/1.1 head, and parses that (RFC 9113, 8.2 and 8.3). */
 function headOf(headers: Http2Headers, bytesMax: number): RequestHead | ParseFailure {
   const pseudo = new Map<string, string>();
   let lines = "";

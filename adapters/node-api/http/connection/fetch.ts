@@ -7,13 +7,16 @@ import { trimmedSlice } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 
 const bodyBytesMaxDefault = 16_777_216;
-/** A stream that never waits would never let the next turn come. The first piece has no limit. */
+/**
+ * Needed because a stream that is always ready would block the event loop. The first piece has no
+ * limit.
+ */
 const earlyBytesMax = 1_048_576;
 const earlyPiecesMax = 256;
 
 /**
- * An answer of `fetch`. The body is in one piece if it was complete at once; otherwise it is read
- * piece by piece.
+ * A response from `fetch`. The body is in one piece if it was complete at once. Otherwise it is
+ * read piece by piece.
  */
 export interface FetchResponse {
   readonly status: number;

@@ -17,15 +17,15 @@ import { reasonOf } from "../../../../core/go/http-status.ts";
 import type { Bytes } from "../../../../core/types/bytes.ts";
 import { type RequestHead, trimmedSlice } from "./head.ts";
 
-/** Why a request is not handled at all. The connection ends after this answer. */
+/** Why a request is rejected without being handled. The connection closes after this response. */
 export interface ParseFailure {
   readonly status: number;
-  /** Follows the status in the first line of the answer. */
+  /** The reason phrase, which follows the status in the first line of the response. */
   readonly reason: string;
   readonly body: string;
 }
 
-/** A refusal in Go's words, such as "400 Bad Request: missing required Host header". */
+/** A rejection with Go's text, such as "400 Bad Request: missing required Host header". */
 export function parseFailure(status: number, detail = ""): ParseFailure {
   const reason = detail === "" ? reasonOf(status) : `${reasonOf(status)}: ${detail}`;
   return { status, reason, body: `${status} ${reason}` };
@@ -56,7 +56,7 @@ export function readHead(bytes: Bytes, searched: number, bytesMax: number): Requ
   const end = endOfHead(bytes, searched);
   if (end > bytesMax || (end < 0 && bytes.length > bytesMax)) return parseFailure(431);
   if (end >= 0) return parse(latin1(bytes, end));
-  // A client that speaks TLS to this port, or sends nonsense, is told at once.
+  // A client that sends TLS or other invalid data to this port is rejected at once.
   const line = latin1(bytes, Math.min(bytes.length, 64));
   return lineBegins.test(line) ? "incomplete" : malformed;
 }
@@ -65,7 +65,7 @@ function latin1(bytes: Bytes, length: number): string {
   return (bytes as Buffer).toString("latin1", 0, length);
 }
 
-/** The position behind the empty line, or −1. */
+/** Returns the position after the empty line, or −1. */
 function endOfHead(bytes: Bytes, searched: number): number {
   for (let at = Math.max(searched - 2, 0); at + 1 < bytes.length; at++) {
     if (bytes[at] !== lineFeed) continue;
@@ -114,11 +114,11 @@ function parse(text: string): RequestHead | ParseFailure {
 }
 
 /**
- * The target without scheme and host, which the client of a proxy sends (RFC 9112, 3.2.2).
- * Undefined if it is none.
+ * Returns the target without the scheme and host that a proxy's client sends (RFC 9112, 3.2.2).
+ * Returns undefined if the target is invalid.
  */
 function targetOf(method: string, sent: string): string | undefined {
-  // Bytes above 127 mean the same as their escapes, and all that reads targets knows these.
+  // Bytes above 127 are equivalent to their escapes, which all code that reads targets handles.
   const target = sent.replace(aboveAscii, escaped);
   if (target.startsWith("/") || (method === "OPTIONS" && target === "*")) return target;
   const [before, authority] = absolute.exec(target) ?? [];
@@ -134,7 +134,7 @@ function escaped(byte: string): string {
   return `%${byte.charCodeAt(0).toString(16).toUpperCase()}`;
 }
 
-/** The header fields of one request, as far as they say how the request is to be read. */
+/** The header fields of one request that determine how the request is parsed. */
 class Fields {
   encoding: string | undefined;
   #length: string | undefined;
@@ -145,10 +145,10 @@ class Fields {
   wishesClose = false;
   wishesKeepAlive = false;
   expectation = "";
-  /** The first name or value with a character that must not be there. */
+  /** The failure for the first name or value with a forbidden character. */
   textFlaw: ParseFailure | undefined;
 
-  /** Returns false if the line is no field. */
+  /** Returns false if the line is not a valid header field. */
   add(line: string): boolean {
     const colon = line.indexOf(":");
     if (colon < 0 || line.startsWith(" ") || line.startsWith("\t")) return false;
@@ -188,7 +188,7 @@ class Fields {
     return Number(this.#length ?? 0);
   }
 
-  /** Why it is not certain where the body ends. */
+  /** Returns a failure if the end of the body is ambiguous. */
   framingFlaw(isOld: boolean): ParseFailure | undefined {
     const length = this.#length;
     if (this.encoding === undefined)
@@ -197,7 +197,7 @@ class Fields {
     return isOld || length !== undefined ? malformed : undefined;
   }
 
-  /** With two hosts, a proxy might have believed the other one. */
+  /** With two Host headers, a proxy might have used the other one. */
   hostFlaw(isOld: boolean): ParseFailure | undefined {
     if (this.#host === undefined) return isOld ? undefined : parseFailure(400, "missing required Host header");
     if (this.#repeatsHost) return parseFailure(400, "too many Host headers");

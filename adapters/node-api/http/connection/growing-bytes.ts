@@ -26,8 +26,8 @@ export class GrowingBytes {
   }
 
   /**
-   * Throws `rate-limited` if the client holds too much already. `lengthMax`: there will not be more
-   * bytes than this.
+   * Throws `rate-limited` if the client already holds too much memory. `lengthMax` is an upper
+   * bound for the total length.
    */
   add(piece: Bytes, lengthMax: number = Number.POSITIVE_INFINITY): void {
     const length = this.#length + piece.length;
@@ -36,7 +36,7 @@ export class GrowingBytes {
     this.#length = length;
   }
 
-  /** Forgets the bytes and gives back what they took from the allowance. */
+  /** Discards the bytes, and returns their memory to the client's allowance. */
   release(): void {
     this.#held.settle();
     this.#buffer = emptyBytes;

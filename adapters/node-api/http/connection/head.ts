@@ -13,7 +13,7 @@ export interface RequestHead {
   /** The length of the body. 0 if it comes in chunks. */
   readonly contentLength: number;
   readonly chunked: boolean;
-  /** The connection ends after the answer. */
+  /** Whether the connection closes after the response. */
   readonly close: boolean;
   /** The client waits for "100 Continue" before it sends the body. */
   readonly expectsContinue: boolean;
@@ -21,7 +21,9 @@ export interface RequestHead {
   readonly isOld: boolean;
 }
 
-/** A head is held as text, as its parts, and as what the handler makes of these. */
+/**
+ * A head is held several times: as text, as its parts, and as what the handler derives from them.
+ */
 export const headCopies = 6;
 
 /**

@@ -18,20 +18,24 @@ import type { RequestQueue } from "./request-queue.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeResponse, lastChunk } from "./response.ts";
 
 /**
- * How much a client may send ahead while its request is being answered. Beyond that, the socket is
+ * How much a client may pipeline while its request is being handled. Beyond that, the socket is
  * paused.
  */
 const sentAheadBytesMax = 65_536;
-/** After its last answer, a connection reads this much, so that its client gets to read. */
+/**
+ * After its last response, a connection still reads this much, so the client can read the response.
+ */
 const lingerBytesMax = 1_048_576;
 /**
  * A longer request joins no batch. Handlers work in microtasks, after the whole batch has begun, so
  * the request queue cannot hold back any of its members, however long their bodies take.
  */
 const batchedBytesMax = 1024;
-/** An answer up to this size is never refused. It is charged only if the socket is full. */
+/** A response up to this size is never refused. It is charged only if the socket is full. */
 const smallBodyBytesMax = 16_384;
-/** Bun and TLS copy what a socket is given, so a client that does not read gets no more at once. */
+/**
+ * The most bytes written at once, because Bun and TLS copy them even if the client does not read.
+ */
 const pieceBytesMax = 65_536;
 
 export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has not read its earlier responses");
@@ -39,10 +43,10 @@ export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has no
 /** The parts of the server that all connections share. */
 export interface SharedServerContext {
   readonly direct: (request: DirectRequest) => DirectResponse | Promise<DirectResponse> | undefined;
-  /** Answers requests that `direct` has declined. */
+  /** Handles requests that `direct` has declined. */
   readonly fetch: (request: IncomingRequest) => Promise<FetchResponse>;
   readonly headerBytesMax: number;
-  /** Hears of a request that is refused because of `headerBytesMax`. */
+  /** Called when a request is rejected because of `headerBytesMax`. */
   onHeadersTooLarge?(): void;
   /** Reports an error that `direct` or `fetch` threw, which they should not do. */
   failed(error: unknown): void;
@@ -55,11 +59,12 @@ export interface SharedServerContext {
 /** A connection or a stream, as the server sees it when it checks the time limits. */
 export interface TimeoutTarget {
   /**
-   * Each state has its own time limit. "head" and "body": the rest of a request that has begun.
-   * "write": the client must read. "end": everything has been said, and the client must close.
+   * Each state has its own time limit. "head" and "body" wait for the rest of a request that has
+   * begun. "write" waits for the client to read. "end" waits for the client to close, after
+   * everything has been sent.
    */
   readonly waitsFor: "request" | "head" | "body" | "response" | "write" | "end";
-  /** When that began. */
+  /** When the current wait began. */
   since: Millis;
   /** Accepts no further requests after the current ones. */
   closeSoon?(): void;
@@ -87,7 +92,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   readonly #socket: Socket;
   readonly #client: Client;
   #unread: Bytes = emptyBytes;
-  /** Holds `#unread` if that came in several pieces. */
+  /** The buffer behind `#unread`, if that arrived in several pieces. */
   #growing: GrowingBytes | undefined;
   /** The head of the next request does not end before this position of `#unread`. */
   #searched = 0;
@@ -104,14 +109,14 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   /** The socket is full, and the client has to read first. */
   #blocked = false;
   #whenDrained: (() => void) | undefined;
-  /** Further requests have arrived, and other connections come first. */
+  /** Further requests have arrived, but other connections are served first. */
   #waitsForTurn = false;
   /** The turn for which the next request waits in the server's queue. */
   #queued: Promise<void> | undefined;
-  /** Takes a closed connection out of that queue. */
+  /** Removes a closed connection from the server's queue. */
   #cancelWait: CancelSource | undefined;
   #batchStep: "waiting" | "working" | undefined;
-  /** The pieces of an answer that waits for the rest of its batch. */
+  /** The pieces of a response that waits for the rest of its batch. */
   #held: readonly Bytes[] | undefined;
   /** A large body that counts as unread until the system has accepted it. */
   #unsent: Bytes | undefined;
@@ -123,7 +128,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   #queuedWrites = 0;
   /** The bytes that `#updateCharge` has charged. */
   #charged = 0;
-  /** A part of the current answer has been sent. */
+  /** A part of the current response has been sent. */
   #isStreaming = false;
   since: Millis;
 
@@ -140,7 +145,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   get waitsFor(): TimeoutTarget["waitsFor"] {
     if (this.#blocked) return "write";
-    // The last answer may take as long to be read as any other.
+    // The client gets as long to read the last response as any other.
     if (this.#closing && this.#request === undefined) return this.#flushed ? "end" : "write";
     if (this.#body !== undefined) return "body";
     if (this.#request !== undefined || this.#waitsForTurn) return "response";
@@ -156,12 +161,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   destroy(): void {
-    // A client of HTTP/1.0 would take an orderly close for the end of the body.
+    // An HTTP/1.0 client would mistake a graceful close for the end of the body.
     if (this.#isStreaming && this.#request?.isOld === true) reset(this.#socket);
     this.#socket.destroy();
   }
 
-  /** Ends our side, when all that was written has been sent. Whatever arrives now is dropped. */
+  /** Closes our side once all written data has been sent. Further input is discarded. */
   #end(): void {
     this.#closing = true;
     if (this.#socket.writableEnded) return;
@@ -169,7 +174,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#forgetUnread();
     this.#body?.drop();
     this.#body = undefined;
-    // `#onDrain` comes back here.
+    // `#onDrain` calls this method again.
     if (this.#rest.length > 0) return;
     this.#socket.end(() => {
       this.#flushed = true;
@@ -221,7 +226,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const rest = body.arrived(bytes);
     if (body.ended) {
       this.#body = undefined;
-      // From now on, only the answer takes time, or the next request does.
+      // The request is complete, so the timer restarts for the response or the next request.
       this.since = this.#owner.now();
     }
     return rest;
@@ -241,7 +246,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#unread = this.#growing.bytes;
   }
 
-  /** Takes the first `length` bytes of `#unread` away. */
+  /** Removes the first `length` bytes from `#unread`. */
   #consume(length: number): void {
     const rest = this.#unread.length > length ? this.#unread.subarray(length) : emptyBytes;
     // If the buffer has grown, the rest is copied out of it, so that the buffer no longer counts.
@@ -270,12 +275,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       else this.#dispatch(head);
       this.#giveWay();
     }
-    // Nothing completes a request that has only begun, if the client has closed its side.
+    // If the client has closed its side, a partial request can never be completed.
     if (this.#ended && this.#isIdle()) this.#end();
     this.flowChanged();
   }
 
-  /** Lets others come first if their turn is due and this client has sent more requests. */
+  /** Yields to other connections if the turn is over and this client has sent more requests. */
   #giveWay(): void {
     if (this.#isIdle() && this.#unread.length > 0 && this.#owner.turns.over)
       void this.#advanceLater(this.#owner.turns.next(this.#client.address.host));
@@ -346,7 +351,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     }
     if (complete && !head.expectsContinue && this.#growing === undefined) {
       this.#consume(length + contentLength);
-      // `subarray` of a Buffer would make another Buffer, which costs several times as much.
+      // `subarray` of a Buffer would create another Buffer, which costs several times as much.
       return new Uint8Array(unread.buffer, unread.byteOffset + length, contentLength);
     }
     const body = new RequestBody(head, this.#client.account, this);
@@ -390,12 +395,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     response: Omit<FetchResponse, "body">,
     body: BodyStreamReader,
   ): Promise<void> {
-    // A client of HTTP/1.0 knows no chunks. To it, the body ends with the connection.
+    // HTTP/1.0 has no chunked encoding, so closing the connection marks the end of the body.
     const close = this.#mustClose(request) || request.isOld;
     try {
       await this.#sendPieces(request, encodeChunkedHead(response, { close, isOld: request.isOld }), body);
     } catch (error) {
-      // The head has been sent already, so the error can only be shown by cutting the answer short.
+      // The head was already sent, so the error can only be shown by truncating the response.
       if (this.#request === request) this.#owner.failed(error);
       this.destroy();
       return;
@@ -456,13 +461,13 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const response =
       isRefused && !isCut ? { status: tooMuchUnread.status, headers: plainTextHeaders, body: utf8(tooMuchUnread.body) } : wanted;
     const saysClose = response.status === 400 && response.headers.includes("Connection");
-    // Each further request of this client would be carried out only to be refused.
+    // Each further request of this client would be executed, only to have its response refused.
     const close = saysClose || isRefused || this.#mustClose(request);
     const options = { head: isCut || request.method === "HEAD", close: close && !saysClose, isOld: request.isOld };
     const pieces = encodeResponse(response, options);
     this.#finish(request);
     this.#closing ||= close;
-    // An answer is held only if no request follows, so that nothing can overtake it.
+    // A response is held only if no request follows, so that nothing can overtake it.
     if (this.#batchStep === "working" && this.#unread.length === 0) this.#held = pieces;
     else this.#write(pieces);
     if (close) this.#end();
@@ -490,7 +495,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     return this.#socket.write(rest.length > pieceBytesMax ? rest.subarray(0, pieceBytesMax) : rest);
   }
 
-  /** Goes on with the rest of a body while the system accepts it. */
+  /** Keeps writing the rest of a body while the system accepts it. */
   #written(hadRoom: boolean): void {
     let hasRoom = hadRoom;
     while (this.#rest.length > 0 && (hasRoom || this.#socket.writableLength === 0)) hasRoom = this.#writePiece();
@@ -515,7 +520,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     return this.#body === undefined ? this.#ended && this.#unread.length === 0 : this.#ended || !this.#body.isWorthDropping;
   }
 
-  /** Forgets the request and what it held. The rest of its body is dropped as it arrives. */
+  /** Releases the request and its memory. The rest of its body is discarded as it arrives. */
   #finish(request: IncomingRequest): void {
     request.release();
     this.#body?.drop();
@@ -529,7 +534,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     const request = this.#request;
     this.#request = undefined;
     request?.clientGone();
-    // Within another answer, the client would take this one for a part of it.
+    // In the middle of another response, the client would read this one as a part of that.
     if (this.#isStreaming || this.#rest.length > 0) this.#socket.destroy();
     else this.#socket.write(encodeRejection(status, reason, body));
     this.#end();
@@ -548,11 +553,11 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   sendContinue(): void {
-    // Within a stream, the client would take this line for a part of it.
+    // In the middle of a streamed response, the client would read this line as a part of it.
     if (!this.#isStreaming) this.#socket.write(continueLine);
   }
 
-  /** Reads on if there is room for more, and makes the client wait otherwise. */
+  /** Resumes reading if there is room for more input, and pauses the socket otherwise. */
   flowChanged(): void {
     const isBusy = this.#request !== undefined || this.#waitsForTurn || this.#batchStep === "waiting";
     const aheadMax = isBusy ? sentAheadBytesMax : Number.POSITIVE_INFINITY;
@@ -565,7 +570,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#updateCharge();
   }
 
-  /** Charges what has no reservation of its own. After most requests, that is nothing. */
+  /** Charges the memory that has no reservation of its own. After most requests, there is none. */
   #updateCharge(): void {
     const socket = this.#socket;
     const queued = socket.writableLength;
@@ -579,12 +584,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   /**
-   * The client has closed its side. As in Go, that cancels its request. If an answer comes anyway,
-   * it is still sent.
+   * The client has closed its side. As in Go, that cancels its request. If the handler responds
+   * anyway, the response is still sent.
    */
   readonly #onEnd = (): void => {
     if (this.#batchStep === "waiting" || this.#queued !== undefined) {
-      // The request came before the end, so it must not begin as a cancelled one.
+      // The request arrived before the close, so it must not start out as cancelled.
       (this.#queued ?? this.#owner.turns.next(this.#client.address.host)).then(this.#onEnd, ignoreClosed);
       return;
     }
@@ -594,7 +599,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     else if (!this.#blocked && !this.#waitsForTurn) this.#end();
   };
 
-  /** A client that stops ends all of its connections at once, and it may have thousands. */
+  /** Cancels in turns, because a client that exits may close thousands of connections at once. */
   async #cancelInTurn(request: IncomingRequest): Promise<void> {
     await this.#owner.turns.next(this.#client.address.host);
     if (this.#request === request) request.clientGone();
@@ -638,11 +643,11 @@ function reset(socket: Socket): void {
   try {
     socket.resetAndDestroy();
   } catch {
-    // Only plain TCP has a reset. TLS shows the break by its missing alert.
+    // Only plain TCP can be reset. With TLS, the missing closing alert signals the abort.
   }
 }
 
-/** The answer to a request that is about the server itself, and not about one of its paths. */
+/** Returns the response to a request that targets the server itself rather than a path. */
 export function serverWideResponse({ target }: RequestHead): DirectResponse | undefined {
   if (target.startsWith("/")) return undefined;
   return target === "*" ? { status: 200, headers: [], body: emptyBytes } : notAProxy;
@@ -655,7 +660,7 @@ export function parseFailureOf(error: unknown): ParseFailure {
 }
 
 export const plainTextHeaders: readonly string[] = ["Content-Type", "text/plain; charset=utf-8"];
-/** Consul's answer to CONNECT. */
+/** Consul's response to CONNECT. */
 const notAProxy: DirectResponse = {
   status: 404,
   headers: [...plainTextHeaders, "X-Content-Type-Options", "nosniff"],

@@ -69,7 +69,10 @@ export class RequestQueue {
     this.#busySince = undefined;
   };
 
-  /** A handler works in microtasks. So each gets a task, and the next task sees its time. */
+  /**
+   * A handler runs in microtasks. Each one therefore gets its own task, and the next task measures
+   * how long it took.
+   */
   #plan(): void {
     if (this.#isPlanned) return;
     this.#isPlanned = true;

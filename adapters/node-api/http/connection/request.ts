@@ -8,7 +8,7 @@ import { bodyTooLargeError, type RequestBody } from "./body.ts";
 import type { Client } from "./clients.ts";
 import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 
-/** Most bytes that a body may keep in memory besides itself. That is enough for a usual head. */
+/** The most extra bytes that a body may retain in memory. That is enough for a typical head. */
 const keptAlongMax = 1024;
 /** Shared, because thousands of clients may leave at once, and a stack trace takes time. */
 export const clientGoneError = new AgentError("connection-closed", { message: "The client disconnected" });
@@ -76,7 +76,7 @@ export class IncomingRequest implements DirectRequest {
     return true;
   }
 
-  /** Gives back what the request holds. Called when the handler has ended, whatever the outcome. */
+  /** Releases the request's memory. Called when the handler has finished, whatever the outcome. */
   release(): void {
     if (this.#reservedBytes > 0) this.account.give(this.#reservedBytes);
     this.#reservedBytes = 0;
@@ -91,9 +91,7 @@ export class IncomingRequest implements DirectRequest {
   }
 }
 
-/**
- * Copies the body if it would otherwise keep much else in memory that arrived together with it.
- */
+/** Copies the body if it would otherwise retain a much larger buffer in which it arrived. */
 function alone(body: Bytes): Bytes {
   return body.buffer.byteLength - body.length <= keptAlongMax ? body : body.slice();
 }

@@ -18,8 +18,8 @@ interface Encoding {
 }
 
 /**
- * Encodes an answer as one piece, or as two: head and body. The headers are in Go's order: the
- * answer's own, Date, Content-Length.
+ * Encodes a response as one piece, or as two: head and body. The headers are in Go's order: the
+ * response's own, Date, Content-Length.
  */
 export function encodeResponse(response: DirectResponse, options: Encoding): readonly Bytes[] {
   const bodiless = isBodiless(response.status);
@@ -36,8 +36,8 @@ export function encodeResponse(response: DirectResponse, options: Encoding): rea
 }
 
 /**
- * Encodes the head of an answer whose body follows in chunks, or up to the end of the connection if
- * the client knows no chunks.
+ * Encodes the head of a response whose body follows in chunks, or until the connection closes if
+ * the client does not support chunks.
  */
 export function encodeChunkedHead(
   response: { readonly status: number; readonly headers: readonly string[] },
@@ -47,7 +47,7 @@ export function encodeChunkedHead(
   return Buffer.from(headLines(response, options.isOld) + framing + endOfHead(options), "latin1");
 }
 
-/** Encodes the answer to a request that is not handled. The connection ends after it. */
+/** Encodes the response to a rejected request. The connection closes after it. */
 export function encodeRejection(status: number, reason: string, body: string): Bytes {
   const headers = "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n";
   return Buffer.from(`HTTP/1.1 ${status} ${reason}\r\n${headers}\r\n${body}`, "latin1");
@@ -80,7 +80,7 @@ function headLines(response: { readonly status: number; readonly headers: readon
   return head + dateLine();
 }
 
-/** Each version of HTTP has a usual way of going on, which is not mentioned. */
+/** The Connection header is omitted if it would only state the default of the HTTP version. */
 function endOfHead({ close, isOld }: Omit<Encoding, "head">): string {
   if (close === isOld) return "\r\n";
   return close ? "Connection: close\r\n\r\n" : "Connection: keep-alive\r\n\r\n";
