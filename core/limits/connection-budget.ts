@@ -4,10 +4,10 @@
  *   budget ─┬─► verified peers ───► port ──► networks ──► IP address ──► connection
  *           └─► unverified peers ─► port ──► networks ──► IP address ──► connection
  *
- * While there is room, any peer may use it. When there is none, the part that holds the most gives
- * way at each level, and its largest connection is closed. So a peer that holds little is served,
- * however many others came first (Suter et al., "Buffer Management Schemes for Supporting TCP in
- * Gigabit Routers with Per-Flow Queueing").
+ * While memory is available, any peer may use it. When it runs out, the share that holds the most
+ * is selected at each level, and its largest connection is closed. A peer that holds little is
+ * therefore served, however many others came first (Suter et al., "Buffer Management Schemes for
+ * Supporting TCP in Gigabit Routers with Per-Flow Queueing").
  *
  * A peer is verified once it has shown a certificate, the gossip key or a valid token. Addresses
  * prove nothing, because one attacker can have a whole network of them.

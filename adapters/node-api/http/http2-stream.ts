@@ -50,7 +50,10 @@ export class NodeStream implements Http2Stream {
     return this.#chunks.shift();
   }
 
-  /** `code` is used unless a body is half sent, which Bun would then end as if it were complete. */
+  /**
+   * Pass `code` only if no body is half sent. With a code, Bun would end such a body as if it were
+   * complete.
+   */
   reset(code?: number): void {
     if (this.cancel.aborted) return;
     if (code === undefined) this.#stream.destroy(streamEnded);

@@ -1,14 +1,16 @@
 /**
- * Datagrams for a server that listens at all addresses of a machine. Its answers must come from the
- * address that was asked, because clients, firewalls and containers drop all others. The runtimes
- * do not tell at which address a packet arrived, and let the system choose the source of an answer.
+ * Datagrams for a server that listens on all addresses of a machine. A response must come from the
+ * address that the request was sent to, because clients, firewalls and containers drop it
+ * otherwise. The runtimes do not report at which address a packet arrived, and let the system
+ * choose the source address of a response.
  *
  *   10.0.0.5:8600 ─ socket ──┐
  *   172.17.0.1:8600 ─ socket ┼─► receive ─► send(packet.from): through the socket where it arrived
  *   0.0.0.0:8600 ─ socket ───┘
  *
- * The system gives a packet to the socket whose address fits best. So each address has a socket of
- * its own, and the last one only gets packets for addresses that are new. They are found then.
+ * The system delivers a packet to the socket whose address matches best. Each address therefore has
+ * its own socket, and the wildcard socket receives only packets for new addresses, which are
+ * discovered that way.
  */
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";

@@ -24,8 +24,8 @@ const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED",
  *   path ──is anybody there?──► no ──rename──► aside ──is anybody there?──► no ──► removed
  *                                                                       └─► yes ──► back to path
  *
- * The second question is for two processes that start at the same time. One may have listened at
- * `path` already when the other renames what it takes for a leftover.
+ * The second probe handles two processes that start at the same time. One may already be listening
+ * at `path` when the other renames what it believes is a leftover.
  */
 export async function removeStaleSocket(path: string): Promise<boolean> {
   const name = await openSafeName(path).catch(() => undefined);

@@ -2,9 +2,9 @@
  * The server's side of a handshake. Only tls.Server checks a client's certificate, so the
  * connection goes to a server that never listens.
  *
- * A server does not say which connection it has secured, so it makes one handshake at a time. It is
- * used again after a success, because making one costs a third of a handshake. After a failure, it
- * may still have events to report.
+ * A server does not report which connection it has secured, so it performs one handshake at a time.
+ * It is reused after a success, because creating one costs a third of a handshake. It is not reused
+ * after a failure, because it may still have events to emit.
  */
 import type { Duplex } from "node:stream";
 import type { SecureContext, Server, TLSSocket } from "node:tls";

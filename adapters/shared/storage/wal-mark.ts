@@ -4,11 +4,11 @@
  *
  *   raft/wal/durable:   magic 4 │ version 4 │ segment 8 │ next sequence 8 │ salt of the segment 8 │ committed 8 │ crc 4
  *
- * The mark is written a second after a change, and when the log is closed. It is not
- * synced, and so costs no write any time. A complete mark is always true. An old one only says less
- * than it could; a lost or corrupt one says nothing. If the log ends before its mark, it has lost
- * records that were acknowledged: the disk now returns zeros for them, or never wrote what it had
- * confirmed.
+ * The mark is written a second after a change, and when the log is closed. It is not synced, so it
+ * does not delay writes. A complete mark is always accurate. An old mark only understates the
+ * durable position, and a lost or corrupt mark is ignored. If the log ends before its mark, it has
+ * lost records that were acknowledged: the disk now returns zeros for them, or never wrote what it
+ * had confirmed.
  *
  * The mark also has the last index that was known to be committed. A server that starts on a disk
  * that it cannot write applies its log up to there, because no leader may be able to tell it.

@@ -24,8 +24,9 @@
  * because they all write the same bytes. If none has, the bootstrap attempt becomes void. Every
  * promise is durable before it is given.
  *
- * No disk is too slow for this. An answer may come long after the request, and a repeated request
- * is not written again. A server's timeouts grow with the latency of its disk.
+ * The protocol tolerates arbitrarily slow disks. A response may arrive long after its request, and
+ * a repeated request causes no further write. A server's timeouts grow with the latency of its
+ * disk.
  *
  * The guarantee: of two bootstrap attempts that share a server, at most one succeeds, whatever
  * crashes, stalls or is cut off. So there is only one cluster if `bootstrap_expect` is more than

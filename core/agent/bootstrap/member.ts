@@ -1,5 +1,5 @@
 /**
- * A server's answers to others that bootstrap a cluster, and the state it persists first.
+ * How a server responds to others that bootstrap a cluster, and the state it persists first.
  *
  *   free ──enroll──► enrolled ──prepare, accept──► enrolled, with a promise and what it accepted
  *    ▲ │               │

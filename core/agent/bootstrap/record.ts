@@ -4,8 +4,9 @@
  *
  *   CRC-32 of the rest, big-endian │ CBOR of the record
  *
- * Each change is durable before anybody hears of it. If a change cannot be stored, nobody relies on
- * it, and the next change replaces it. So it does not matter whether the disk kept it.
+ * Each change is durable before it is reported to another server. If a change cannot be stored,
+ * nothing relies on it, and the next change replaces it, so it does not matter whether the disk
+ * kept it.
  */
 import { encode, tryDecode } from "../../codec/cbor.ts";
 import { crc32 } from "../../codec/checksums.ts";

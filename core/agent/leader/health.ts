@@ -1,11 +1,11 @@
 /**
- * Judges the health of the cluster's servers. The leader asks each of them every two seconds
+ * Evaluates the health of the cluster's servers. The leader queries each of them every two seconds
  * (Consul 1.8: autopilot).
  *
  *   every 2 s: raftStats of each server ──► alive in gossip, writes, in touch, of the leader's term, not far behind ──► healthy
  *
- * The failure tolerance is the number of healthy voters above a majority. So many may still be
- * lost.
+ * The failure tolerance is the number of healthy voters above a majority, which is how many may
+ * still fail.
  */
 
 import type { ClusterHealth, ServerHealth } from "../../api/autopilot.ts";

@@ -1,6 +1,6 @@
 /**
- * The leader routines. The leader keeps the catalog in step with the members, ends sessions,
- * forgets old tombstones, and runs autopilot.
+ * The leader routines. The leader keeps the catalog in sync with the members, expires sessions,
+ * removes old tombstones, and runs autopilot.
  *
  *   follower ──elected──► barrier ──► establish (session timers, reconcile) ──► leading ──lost──► follower
  *                            ▲                  │

@@ -1,10 +1,10 @@
 /**
- * Ends lock-delays when their time is over.
+ * Expires lock-delays.
  *
  * Each server measures a delay on its own monotonic clock, from the moment at which it applied the
- * end of the session. That moment is never before the session has ended. So a new leader continues
- * a delay without shortening it, whatever its wall clock shows. A server that got a delay from a
- * snapshot measures it from when it begins to lead.
+ * session's invalidation. That moment is never before the session was invalidated, so a new leader
+ * continues a delay without shortening it, whatever its wall clock shows. A server that got a delay
+ * from a snapshot measures it from when it becomes the leader.
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { LockDelay } from "../../catalog/model/records.ts";

@@ -5,14 +5,14 @@
  *   news of a member ──► one(member) ──┐
  *   every minute ──► all() ────────────┴─► its node, its check "serfHealth" and, of a server, its service "consul"
  *
- * One member is worked on once at a time, because each decision needs the result of the last write.
- * If a member changes in the meantime, only its latest state is kept. (Consul 1.8,
+ * Updates of one member are handled sequentially, because each decision needs the result of the
+ * last write. If a member changes in the meantime, only its latest state is kept. (Consul 1.8,
  * agent/consul/leader.go)
  *
  * The leader writes without ACLs, and any holder of the gossip key can claim any name, address and
- * tag. So it leaves external nodes alone, moves no services to another address, and believes the
- * role of a server only from that server's connection. News that this file or identities.ts
- * rejects waits until the reason is gone, or newer news replaces it.
+ * tag. The leader therefore leaves external nodes alone, moves no services to another address, and
+ * trusts the role of a server only if that server's connection confirms it. An update that this
+ * file or identities.ts rejects waits until the reason is gone, or a newer update replaces it.
  */
 import type { Member } from "../../api/cluster.ts";
 import type { Catalog } from "../../catalog/catalog.ts";

@@ -3,8 +3,8 @@
  *
  *   a round ──► a blocking query for each table ──one answers──► the next round
  *
- * A round compares contents and not indexes. So a new leader, a restore on either side and a round
- * that broke off need no special care.
+ * A round compares contents rather than indexes, so a new leader, a restore on either side and an
+ * interrupted round need no special handling.
  */
 
 import type { AgentTokensApi } from "../../api/acl.ts";

@@ -36,7 +36,7 @@ type ParserState =
   | "ended";
 
 /**
- * Finds the data in a chunked body (RFC 9112, 7.1), however the body is cut.
+ * Extracts the data from a chunked body (RFC 9112, 7.1), however the input is split.
  *
  *   3;extension CR LF  abc CR LF  0 CR LF  Trailer: field CR LF  CR LF
  *

@@ -1,5 +1,5 @@
 /**
- * A stream of HTTP/2. Its request meets the grammar, the limits and the handlers of HTTP/1.1.
+ * An HTTP/2 stream. Its request goes through the same parser, limits and handlers as HTTP/1.1.
  *
  *   stream ──headers──► a head as in HTTP/1.1 ──grammar.ts──► IncomingRequest ──► `direct` or `fetch`
  *          ──data─────► body.ts ──────────────────────────────┘
