@@ -8,12 +8,15 @@ import { type Watch, watch } from "./watch.ts";
 export interface HealthCheck {
   /** Unique within its node. */
   readonly id: string;
+  /** The check's name for people. */
   readonly name: string;
+  /** The name of the node that the check belongs to. */
   readonly node: string;
   /** The name of the service. Undefined for a check of the whole node. */
   readonly service: string | undefined;
   /** The `id` of the instance. Undefined for a check of the whole node. */
   readonly serviceId: string | undefined;
+  /** The check's last result. */
   readonly status: "passing" | "warning" | "critical";
   /** What the check reported. While the status stays the same, it may be some minutes old. */
   readonly output: string;
@@ -25,7 +28,9 @@ export interface HealthCheck {
 export interface HealthOptions extends ReadOptions {
   /** The checks of this service's instances, and the node checks that they depend on. */
   readonly service?: string;
+  /** Only the checks of this node. Default: all nodes. */
   readonly node?: string;
+  /** Only the checks with this status. Default: any status. */
   readonly status?: HealthCheck["status"];
 }
 
@@ -39,6 +44,7 @@ export interface Health {
    * for (const { node, name, output } of failing) console.log(`${name} on ${node}: ${output}`);
    */
   checks(options?: HealthOptions): Promise<HealthCheck[]>;
+
   /**
    * Yields the result of `checks` now, and again whenever it changes.
    *
@@ -73,7 +79,8 @@ export function createHealth(transport: Transport): Health {
   return {
     async checks(given) {
       const options = parseOptions(healthRules, given);
-      return matchingChecks(await transport.send(narrowestPath(options), options), options);
+      const rows = await transport.send<readonly Row[]>(narrowestPath(options), options);
+      return matchingChecks(rows, options);
     },
     watch(given) {
       const options = parseOptions(healthRules, given);
@@ -89,11 +96,16 @@ function narrowestPath({ service, node, status }: HealthOptions): string {
   return `/v1/health/state/${status ?? "any"}`;
 }
 
+function checksOf(row: Row): readonly RawCheck[] {
+  if ("Checks" in row) return row.Checks ?? [];
+  return [row];
+}
+
 function matchingChecks(rows: readonly Row[], { node, status }: HealthOptions): HealthCheck[] {
   // The instances on one node each repeat the checks of that node.
   const distinct = new Map<string, HealthCheck>();
 
-  for (const check of rows.flatMap((row) => ("Checks" in row ? (row.Checks ?? []) : row))) {
+  for (const check of rows.flatMap(checksOf)) {
     if (status && check.Status !== status) continue;
     if (node && check.Node.toLowerCase() !== node.toLowerCase()) continue;
 
@@ -108,5 +120,6 @@ function matchingChecks(rows: readonly Row[], { node, status }: HealthOptions): 
       notes: check.Notes,
     });
   }
+
   return [...distinct.values()];
 }
