@@ -1,4 +1,4 @@
-/** Cuts the output of checks to the size that is kept, with Consul's remarks. */
+/** Truncates the output of checks to the size that is kept, and adds Consul's notes about that. */
 import { formatDuration } from "../../go/duration.ts";
 import { type Bytes, exceedsUtf8Length, text, utf8 } from "../../types/bytes.ts";
 import type { Millis } from "../../types/ids.ts";

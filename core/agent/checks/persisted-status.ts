@@ -4,7 +4,7 @@ import type { Alarms, Clock } from "../../ports/mod.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 
 export interface CheckTimerState {
-  /** The end of the TTL. Undefined if it is over, or if the check has none. */
+  /** When the TTL expires. Undefined if it has already expired, or if the check has none. */
   readonly expires: Millis | undefined;
   readonly criticalSince: Millis | undefined;
   /** By this time the check has expired or its service is reaped, unless a result comes first. */
@@ -29,9 +29,9 @@ interface Note extends Omit<PersistedStatus, "due" | "expires" | "nextRun"> {
 }
 
 /**
- * The share of its TTL that a heartbeat is sure to keep in a crash. Above 1/2, it lasts until the
- * next heartbeat of any steady sender. Below 2/3, senders with three heartbeats per TTL share their
- * writes.
+ * The share of its TTL that a heartbeat is guaranteed to keep after a crash. Above 1/2, it lasts
+ * until the next heartbeat of any steady sender. Below 2/3, senders with three heartbeats per TTL
+ * share their writes.
  */
 const durableTtlShare = 0.6;
 /** The two clocks are rounded separately, so their difference varies although neither was set. */

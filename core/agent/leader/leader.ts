@@ -249,7 +249,7 @@ export class Leader {
       );
   }
 
-  /** Called for each command as it is applied, with what it answered. */
+  /** Called for each command as it is applied, with its result. */
   onApplied(command: Command, result: CommandResult): void {
     this.#lockDelays.onApplied(command.kind === "lockDelaysEnd" ? command.delays : undefined);
     if (!this.#leading) return;
