@@ -33,7 +33,9 @@ export const tokens: {
 
 /** A replacement for one part of an agent. Create it with {@link override}. */
 export interface Override {
+  /** Identifies the port or plugin to replace. It comes from {@link tokens}. */
   readonly token: string;
+  /** Receives the value that the agent would otherwise use, and returns the one to use. */
   readonly replace: (current: never) => unknown;
 }
 

@@ -99,14 +99,30 @@ export interface PluginContext<Config = unknown> {
    *
    * @throws If the agent or another plugin already serves the path.
    * @example
-   * addRoute({ path: "/v1/hello", handler: () => Response.json({ hello: "world" }) });
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "hello",
+   *   setup(context) {
+   *     context.addRoute({ path: "/v1/hello", handler: () => Response.json({ hello: "world" }) });
+   *   },
+   * });
    */
   addRoute(route: PluginRoute): void;
   /**
    * Puts middleware in front of the HTTP API. Middleware runs in the order in which it was added.
    *
    * @example
-   * addMiddleware({ path: "/v1/kv/*", handler: cors({ origin: "https://example.com" }) });
+   * import { cors } from "hono/cors";
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "kv-cors",
+   *   setup(context) {
+   *     const handler = cors({ origin: "https://example.com" });
+   *     context.addMiddleware({ path: "/v1/kv/*", handler });
+   *   },
+   * });
    */
   addMiddleware(middleware: PluginMiddleware): void;
   /**
@@ -114,12 +130,21 @@ export interface PluginContext<Config = unknown> {
    *
    * @throws If the name is that of a built-in type, or if a plugin has already added it.
    * @example
-   * addCheckType({
-   *   name: "file",
-   *   settings: z.strictObject({ path: z.string() }),
-   *   async run({ path }) {
-   *     const { size } = await stat(path);
-   *     return { status: size > 0 ? "passing" : "critical", output: `${size} bytes` };
+   * import { stat } from "node:fs/promises";
+   * import { definePlugin } from "proconsul/plugin";
+   * import { z } from "zod";
+   *
+   * export default definePlugin({
+   *   name: "file-check",
+   *   setup(context) {
+   *     context.addCheckType({
+   *       name: "file",
+   *       settings: z.strictObject({ path: z.string() }),
+   *       async run({ path }) {
+   *         const { size } = await stat(path);
+   *         return { status: size > 0 ? "passing" : "critical", output: `${size} bytes` };
+   *       },
+   *     });
    *   },
    * });
    */
@@ -128,8 +153,17 @@ export interface PluginContext<Config = unknown> {
    * Runs `task` in the background, from the end of `start` until the plugin stops.
    *
    * @example
-   * addTask(async ({ signal }) => {
-   *   for await (const entry of consul.kv.watch("mode", { signal })) logger.info(`${entry?.text}`);
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "mode-watcher",
+   *   setup(context) {
+   *     context.addTask(async ({ signal }) => {
+   *       for await (const entry of context.consul.kv.watch("mode", { signal })) {
+   *         context.logger.info("The mode has changed", { mode: entry?.text });
+   *       }
+   *     });
+   *   },
    * });
    */
   addTask(task: Task): void;
@@ -147,9 +181,16 @@ export interface PluginContext<Config = unknown> {
    *
    * @throws If another zone has the same domain, or if it is within the agent's own domains.
    * @example
-   * addDnsZone({
-   *   domain: "acme.internal",
-   *   resolve: ({ name }) => [{ type: "A", name, ttl: 30, data: "10.0.0.1" }],
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "acme-dns",
+   *   setup(context) {
+   *     context.addDnsZone({
+   *       domain: "acme.internal",
+   *       resolve: ({ name }) => [{ type: "A", name, ttl: 30, data: "10.0.0.1" }],
+   *     });
+   *   },
    * });
    */
   addDnsZone(zone: DnsZone): void;
@@ -168,8 +209,16 @@ export interface PluginContext<Config = unknown> {
    * does not try again. It keeps no queue, so the sink must limit its own.
    *
    * @example
-   * addAuditSink(({ token, operation, path, outcome }) => {
-   *   if (outcome === "denied") logger.warn("Denied", { accessor: token?.accessorId, operation, path });
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "denial-log",
+   *   setup(context) {
+   *     context.addAuditSink(({ token, operation, path, outcome }) => {
+   *       if (outcome !== "denied") return;
+   *       context.logger.warn("Denied", { accessor: token?.accessorId, operation, path });
+   *     });
+   *   },
    * });
    */
   addAuditSink(sink: (event: AuditEvent) => unknown): void;
@@ -178,7 +227,16 @@ export interface PluginContext<Config = unknown> {
    * `start`. The listener may be async; the agent records its errors, and does not wait for it.
    *
    * @example
-   * on("memberFailed", ({ name }) => logger.warn("A node has failed", { name }));
+   * import { definePlugin } from "proconsul/plugin";
+   *
+   * export default definePlugin({
+   *   name: "failure-log",
+   *   setup(context) {
+   *     context.on("memberFailed", ({ name }) => {
+   *       context.logger.warn("A node has failed", { name });
+   *     });
+   *   },
+   * });
    */
   on<Name extends keyof PluginEvents>(name: Name, listener: (event: PluginEvents[Name]) => unknown): void;
 }
@@ -187,9 +245,11 @@ export interface PluginContext<Config = unknown> {
 export interface LocalNode {
   /** The node's UUID. */
   readonly id: string;
+  /** The `node_name` setting, or the machine's host name if that is not set. */
   readonly name: string;
   /** The IP address that the agent advertises. */
   readonly address: string;
+  /** The `datacenter` setting in lower case, such as "dc1". */
   readonly datacenter: string;
   /** False for a client agent. */
   readonly isServer: boolean;

@@ -17,7 +17,16 @@ export * from "../../plugins/http/extension.ts";
  *
  * @param context The argument of the plugin's `setup`.
  * @example
- * const { agent, rpc, server, runtime, hooks, extend } = internalsOf(context);
+ * import { definePlugin } from "proconsul/plugin";
+ * import { internalsOf } from "proconsul/unstable";
+ *
+ * export default definePlugin({
+ *   name: "runtime-info",
+ *   setup(context) {
+ *     const { runtime } = internalsOf(context);
+ *     context.logger.info("Detected the runtime", { name: runtime.name });
+ *   },
+ * });
  */
 export function internalsOf(context: PluginContext): InternalContext<unknown> {
   const internals = Object(context)[internalsKey];

@@ -35,7 +35,9 @@ export type Action = "read" | "list" | "write" | "write-prefix";
 
 /** An action that ACLs may allow, such as `{ resource: "key", action: "read", name: "a/b" }`. */
 export interface Permission {
+  /** The kind of ACL rule that decides, such as "key", "service" or "operator". */
   readonly resource: Resource;
+  /** The required access. "list" and "write-prefix" apply only to keys. */
   readonly action: Action;
   /** Absent for the resources without names. Case matters only for keys and events. */
   readonly name?: string;

@@ -41,17 +41,22 @@ import type { StoreApi } from "./store.ts";
 export interface AgentApi {
   /** The current configuration. A reload replaces the object. */
   readonly config: AgentConfig;
+  /** The UUID in use. Unlike `config.nodeId`, it is also set if the agent generated the ID. */
   readonly nodeId: string;
+  /** The release of Consul that this agent reports, such as "1.21.4". It is not Proconsul's own. */
   readonly version: string;
   /**
    * Returns the addresses on which a listener is bound: "http", "https", "dns", "dns_tls",
    * "serf_lan", "serf_wan", "server". Empty if it does not listen.
    */
   addresses(listener: string): readonly ListenAddress[];
+  /** Resolves the secret of a token to a caller, and checks the caller's permissions. */
   readonly acl: AclApi;
+  /** The ACL tokens that the agent uses for its own requests. */
   readonly tokens: AgentTokensApi;
   /** @unstable */
   readonly tls: Pick<AgentTls, "serving">;
+  /** Reads and writes the replicated state, in this datacenter or in another one. */
   readonly store: StoreApi & {
     /** @unstable Counts any other call to the servers against `limits.rpc_rate`. */
     counted<Result>(call: () => Promise<Result>): Promise<Result>;
@@ -62,13 +67,19 @@ export interface AgentApi {
   readonly cacheBudget?: CacheBudget;
   /** @unstable */
   readonly requests: RequestsApi;
+  /**
+   * The services and checks that are registered with this agent, which syncs them to the catalog.
+   */
   readonly local: LocalApi;
+  /** The gossip members, Raft peers and datacenters, as this agent sees them. */
   readonly cluster: ClusterApi;
+  /** Fires user events, as `consul event` does, and lists those that this agent has received. */
   readonly events: EventsApi;
   /** Absent if the runtime cannot compress. */
   readonly snapshots?: SnapshotApi | undefined;
   /** Absent on a client agent, because only servers manage the keys. */
   readonly keyring?: KeyringApi | undefined;
+  /** Reads and changes the autopilot settings, and reports the health of the servers. */
   readonly autopilot: AutopilotApi;
   /** The current problems of this agent. Built-in features raise their own here. */
   readonly warnings: WarningSink & { list(): readonly Warning[] };

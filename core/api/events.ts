@@ -20,6 +20,7 @@ export interface EventToFire {
 export interface UserEvent extends EventToFire {
   /** A UUID. */
   readonly id: string;
+  /** The version of the event's wire format. This agent writes 1. */
   readonly version: number;
   /** The Lamport time in the pool that delivered the event. 0 if this agent has just fired it. */
   readonly time: number;

@@ -15,6 +15,7 @@ const nothing: ValueMap = new Map();
 export class Fields {
   readonly #map: ValueMap;
 
+  /** Treats nil as an empty map. Throws `Malformed` for any other value that is not a map. */
   constructor(value: Value) {
     if (value === null) this.#map = nothing;
     else if (isMap(value)) this.#map = value;
@@ -27,10 +28,12 @@ export class Fields {
     return map instanceof LazyDecodedMap ? map.isZero : ![...map.values()].some(Boolean);
   }
 
+  /** True if the field is present, even if its value is nil. */
   has(name: string): boolean {
     return this.#map.has(name);
   }
 
+  /** Returns the decoded value without checking its type, or null when missing. */
   value(name: string): Value {
     return this.#map.get(name) ?? null;
   }
@@ -40,6 +43,7 @@ export class Fields {
     return this.#map;
   }
 
+  /** Iterates over the names of the fields that are present, including those that are nil. */
   names(): IterableIterator<string> {
     return this.#map.keys() as IterableIterator<string>;
   }
@@ -117,6 +121,7 @@ export class Fields {
     return value as readonly Value[];
   }
 
+  /** Returns a list of strings, which is empty when the field is missing or nil. */
   texts(name: string): readonly string[] {
     return textsOf(this.#textOrValue(name), name);
   }

@@ -21,17 +21,25 @@ import type { AutoEncryptConfig, TlsConfig } from "./tls.ts";
 
 /** The agent's validated configuration, with all defaults. Durations are in milliseconds. */
 export interface AgentConfig {
+  /** Set by `-dev`: a single server with short timers that keeps all state in memory. */
   readonly devMode: boolean;
+  /** True for a server, which stores the replicated state. Default: false, a client agent. */
   readonly server: boolean;
+  /** Whether this server may elect itself leader of a new cluster. Default: false. */
   readonly bootstrap: boolean;
+  /** How many servers to wait for before the first election. The default, 0, disables this. */
   readonly bootstrapExpect: number;
   /** A server that receives the log and answers reads, but does not vote. */
   readonly readReplica: boolean;
+  /** Always in lower case. Default: "dc1". */
   readonly datacenter: string;
+  /** Must be unique in the datacenter. Default: the machine's host name. */
   readonly nodeName: string;
   /** Empty when the agent has to read its ID from the data directory, or make a new one. */
   readonly nodeId: string;
+  /** The configured pairs only. {@link effectiveNodeMeta} adds those that the agent sets itself. */
   readonly nodeMeta: StringMap;
+  /** The node's region and zone. Undefined if neither is configured. */
   readonly locality: Locality | undefined;
   /**
    * The release of Consul that this agent claims to be. Other agents, Nomad and Terraform read it
@@ -43,20 +51,33 @@ export interface AgentConfig {
   /** Undefined if all state stays in memory: in dev mode, and in some embedded agents. */
   readonly dataDir: string | undefined;
 
+  /** The IP address on which gossip and RPC listen. Default: "0.0.0.0". */
   readonly bindAddr: string;
+  /**
+   * The IP address at which other agents reach this one. Default: `bindAddr`, or a detected address
+   * of the machine if that is "0.0.0.0" or "::".
+   */
   readonly advertiseAddr: string;
+  /** The IP address at which other datacenters reach this agent. Default: `advertiseAddr`. */
   readonly advertiseAddrWan: string;
+  /** The IP address on which LAN gossip listens. Default: `bindAddr`. */
   readonly serfLanBind: string;
+  /** The IP address on which a server's WAN gossip listens. Default: `bindAddr`. */
   readonly serfWanBind: string;
+  /** The node's addresses by tag. "lan" and "wan" are always present. */
   readonly taggedAddresses: StringMap;
   /**
    * Where each interface listens. A Unix socket is given by its path. Empty when the interface's
    * port is -1.
    */
   readonly clientAddrs: readonly string[];
+  /** Where the HTTP API listens. Default: 127.0.0.1:8500. Empty if it is disabled. */
   readonly httpAddrs: readonly ListenAddress[];
+  /** Where the HTTP API listens with TLS. Empty by default. */
   readonly httpsAddrs: readonly ListenAddress[];
+  /** Where DNS listens, on both UDP and TCP. Default: 127.0.0.1:8600. Empty if it is disabled. */
   readonly dnsAddrs: readonly ListenAddress[];
+  /** Where DNS over TLS listens. Empty by default. */
   readonly dnsTlsAddrs: readonly ListenAddress[];
   /** -1 disables an interface. 0 picks any free port, which embedding and tests use. */
   readonly ports: {
@@ -72,15 +93,21 @@ export interface AgentConfig {
     readonly sidecarMax: number;
   };
 
+  /** The owner, group and mode of the Unix sockets that the agent creates. "" means not set. */
   readonly unixSockets: UnixSocketPermissions;
 
+  /** The DNS domain that the agent serves, as it was written. Default: "consul.". */
   readonly domain: string;
+  /** A second DNS domain with the same records. The default, "", means none. */
   readonly altDomain: string;
   /** Each is an address or a name, with an optional port. */
   readonly recursors: readonly string[];
+  /** The block `dns_config`: consistency, TTLs and size limits of DNS responses. */
   readonly dns: DnsConfig;
+  /** Whether responses about other datacenters contain WAN addresses. Default: false. */
   readonly translateWanAddrs: boolean;
 
+  /** The block `http_config`: access restrictions, headers and caching of the HTTP API. */
   readonly http: {
     readonly blockEndpoints: readonly string[];
     readonly allowWriteHttpFrom: readonly string[];
@@ -96,6 +123,7 @@ export interface AgentConfig {
   };
   /** How often one entry of the cache may ask the servers: per second, and at once. */
   readonly cache: { readonly fetchRate: number; readonly fetchMaxBurst: number };
+  /** Limits on connections, request sizes (in bytes) and request rates. */
   readonly limits: {
     readonly httpMaxConnsPerClient: number;
     readonly kvMaxValueSize: number;
@@ -116,39 +144,69 @@ export interface AgentConfig {
       readonly writeRate: number;
     };
   };
+  /** Whether the built-in web UI is served. Default: false, but true in dev mode. */
   readonly ui: boolean;
   /** A directory that is served instead of the web UI, or "". */
   readonly uiDir: string;
   /** Templates of links to dashboards. The web UI shows the one named "service". */
   readonly uiDashboards: Readonly<Record<string, string>>;
+  /** The URL path of the web UI. It always begins and ends with a slash. Default: "/ui/". */
   readonly uiContentPath: string;
 
+  /** The services of the configuration. Those registered through the API are not included. */
   readonly services: readonly ServiceDefinition[];
+  /** The top-level checks of the configuration. A service's own checks are in `services`. */
   readonly checks: readonly CheckDefinition[];
+  /** Allows checks that run a command, even if they are registered over HTTP. Default: false. */
   readonly enableScriptChecks: boolean;
+  /** Allows checks that run a command in configuration files. Default: `enableScriptChecks`. */
   readonly enableLocalScriptChecks: boolean;
   /** The check types of plugins that callers of the HTTP API may use. */
   readonly allowRemoteCheckTypes: readonly string[];
+  /**
+   * Roughly how long the write to the catalog is delayed if only a check's output has changed. 0
+   * writes at once. Default: 5 minutes.
+   */
   readonly checkUpdateInterval: Millis;
+  /** The number of bytes at which the output of a check is truncated. Default: 4096. */
   readonly checkOutputMaxSize: number;
+  /** Whether the output of checks is replaced with "", which saves writes. Default: false. */
   readonly discardCheckOutput: boolean;
 
+  /**
+   * Whether a client agent subscribes to changes of services, and serves health and DNS queries
+   * from materialized views. Default: true.
+   */
   readonly useStreamingBackend: boolean;
+  /** How long a blocking query waits if it has no `wait` parameter. Default: 5 minutes. */
   readonly defaultQueryTime: Millis;
+  /** The upper limit for the `wait` of a blocking query. Default: 10 minutes. */
   readonly maxQueryTime: Millis;
+  /**
+   * If above 0, any server that is at most this stale may serve discovery reads that specify no
+   * consistency mode. Default: 0.
+   */
   readonly discoveryMaxStale: Millis;
+  /** The shortest TTL that a session may have. Default: 10 s. */
   readonly sessionTtlMin: Millis;
 
   /** Undefined if the heartbeat timeout adapts. */
   readonly raftMultiplier: number | undefined;
+  /** The number of new log entries after which a server takes a snapshot. Default: 16,384. */
   readonly raftSnapshotThreshold: number;
+  /** The minimum time between two snapshots of a busy server. Default: 30 s. */
   readonly raftSnapshotInterval: Millis;
+  /** How many log entries are kept after a snapshot, for slow followers. Default: 10,240. */
   readonly raftTrailingLogs: number;
   /** The IDs of committed log entries that this server does not apply, such as "412-9f3a61c0". */
   readonly raftSkipEntries: readonly string[];
+  /** How long a request waits for a leader or a server before it fails. Default: 7 s. */
   readonly rpcHoldTimeout: Millis;
+  /** How long a leaving server keeps serving, so that clients can move to others. Default: 5 s. */
   readonly leaveDrainTime: Millis;
+  /** Whether SIGTERM makes the agent leave the cluster. Default: true only on a client agent. */
   readonly leaveOnTerminate: boolean;
+  /** Whether SIGINT stops the agent without leaving the cluster. Default: true only on a server. */
   readonly skipLeaveOnInterrupt: boolean;
 
   /**
@@ -163,38 +221,53 @@ export interface AgentConfig {
   readonly retryJoin: readonly string[];
   /** For the banner. With `atlasJoin`, the last entry of `retryJoin` is the rendezvous server. */
   readonly atlasInfrastructure: string;
+  /** Whether the agent registers at a rendezvous server and joins its agents. Default: false. */
   readonly atlasJoin: boolean;
+  /** The delay between attempts to join `retryJoin`. Default: 30 s. */
   readonly retryInterval: Millis;
+  /** How often `retryJoin` is retried before the agent exits. The default, 0, means no limit. */
   readonly retryMax: number;
   /** The same four settings for servers of other datacenters. */
   readonly startJoinWan: readonly string[];
+  /** Like `retryJoin`, for servers of other datacenters. */
   readonly retryJoinWan: readonly string[];
+  /** The delay between attempts to join `retryJoinWan`. Default: 30 s. */
   readonly retryIntervalWan: Millis;
+  /** How often `retryJoinWan` is retried. The default, 0, means no limit. */
   readonly retryMaxWan: number;
   /**
    * A failed member of a pool is forgotten after this time. 0 means Consul's default of 72 hours.
    */
   readonly reconnectTimeoutLan: Millis;
+  /** Like `reconnectTimeoutLan`, for the WAN pool. */
   readonly reconnectTimeoutWan: Millis;
   /**
    * Networks ("10.0.0.0/8") that members' addresses must belong to. An empty list allows any
    * address.
    */
   readonly serfLanAllowedCidrs: readonly string[];
+  /** Like `serfLanAllowedCidrs`, for the WAN pool. */
   readonly serfWanAllowedCidrs: readonly string[];
   /**
    * Whether the agent joins the members it knew before it stopped, even if it had left the cluster.
    */
   readonly rejoinAfterLeave: boolean;
+  /** Only the initial settings: the cluster's first leader writes them into the Raft log. */
   readonly autopilot: AutopilotConfig;
   /** All servers keep as much history as the configuration of their leader says. */
   readonly retention: Retention;
+  /** Whether ACLs are enforced, their policies for defaults and outages, and the agent's tokens. */
   readonly acl: AclConfig;
+  /** The certificates, keys and verification rules for HTTPS and for RPC between agents. */
   readonly tls: TlsConfig;
+  /** Whether client agents request their TLS certificates from servers, and servers issue them. */
   readonly autoEncrypt: AutoEncryptConfig;
+  /** The settings of the service mesh and of its certificate authority. */
   readonly connect: ConnectConfig;
 
+  /** The timing of gossip and failure detection within the datacenter. */
   readonly gossipLan: GossipConfig;
+  /** The timing of gossip and failure detection among the servers of all datacenters. */
   readonly gossipWan: GossipConfig;
   /**
    * The initial key that encrypts gossip, in base64. It is used only while there is no keyring
@@ -206,6 +279,7 @@ export interface AgentConfig {
    * operator enables encryption one member at a time.
    */
   readonly encryptVerifyIncoming: boolean;
+  /** If false, gossip is sent in plain text even though there is a key. Default: true. */
   readonly encryptVerifyOutgoing: boolean;
   /**
    * Whether the gossip keyring stays in memory only, so that changed keys are lost when the agent
@@ -213,12 +287,16 @@ export interface AgentConfig {
    */
   readonly disableKeyringFile: boolean;
 
+  /** How metrics are named and filtered, and where they are sent. */
   readonly telemetry: TelemetryConfig;
 
+  /** Less severe messages are dropped. Default: "info", but "debug" in dev mode. */
   readonly logLevel: "trace" | "debug" | "info" | "warn" | "error";
+  /** Whether each log line is a JSON object instead of text. Default: false. */
   readonly logJson: boolean;
   /** Whether the log also goes to the machine's log daemon, and under which number there. */
   readonly enableSyslog: boolean;
+  /** An index into {@link syslogFacilities}. Default: 16, which is LOCAL0. */
   readonly syslogFacility: number;
   /**
    * The name of a log file, or a directory in which log files get generated names. "" writes no log
@@ -231,6 +309,7 @@ export interface AgentConfig {
   readonly logRotateDuration: Millis;
   /** How many older log files are kept. 0 keeps all of them, a negative number keeps none. */
   readonly logRotateMaxFiles: number;
+  /** Whether and where the agent writes an audit log (docs/guides/audit-log.md). */
   readonly audit: AuditConfig;
   /** Whether the agent reads its configuration files again when one of them changes. */
   readonly autoReloadConfig: boolean;
@@ -238,19 +317,32 @@ export interface AgentConfig {
   readonly snapshotCopy: boolean;
   /** The snapshot file with which a new cluster begins, or "". */
   readonly restore: string;
+  /**
+   * Lets `restore` skip data that Proconsul does not support, instead of rejecting the snapshot.
+   * Default: false.
+   */
   readonly restorePartial: boolean;
+  /** A file that holds the process ID while the agent runs. The default, "", writes none. */
   readonly pidFile: string;
+  /** Serves /debug/pprof/ even if ACLs are disabled. Default: false, but true in dev mode. */
   readonly enableDebug: boolean;
+  /** Accepted for compatibility. It has no effect, because the agent never checks for updates. */
   readonly disableUpdateCheck: boolean;
   /** When false, this agent runs the commands that `consul exec` sends. */
   readonly disableRemoteExec: boolean;
   /** When true, this agent refuses the repairs that other agents pass on. */
   readonly disableRemoteRepair: boolean;
+  /** Turns off the network coordinates that `near` and `consul rtt` use. Default: false. */
   readonly disableCoordinates: boolean;
+  /** Whether a new node ID is random instead of derived from the machine's ID. Default: true. */
   readonly disableHostNodeId: boolean;
 
   /** The leader of the primary datacenter writes those that are missing. */
   readonly bootstrapEntries: readonly ConfigEntry[];
+  /**
+   * Whether `proxy-defaults` and `service-defaults` are merged into the proxies that are registered
+   * with this agent. Default: true.
+   */
   readonly enableCentralServiceConfig: boolean;
 
   /** The configured watches, as they were written. plugins/watches interprets them. */

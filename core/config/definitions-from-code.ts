@@ -23,9 +23,19 @@ export interface ServiceDefinitionInput
   > {
   /** A number, or its digits. */
   readonly port?: number | string | undefined;
+  /**
+   * The weights in DNS SRV records, by the instance's health. Each defaults to 1. `passing` must be
+   * at least 1.
+   */
   readonly weights?: { readonly passing?: number; readonly warning?: number } | undefined;
+  /** One health check of the service. It can be combined with `checks`. */
   readonly check?: CheckDefinitionInput | undefined;
+  /** Health checks that are registered and deregistered together with the service. */
   readonly checks?: readonly CheckDefinitionInput[] | undefined;
+  /**
+   * Named ports, instead of `port`. Names must be unique, and exactly one port must be the
+   * `default`.
+   */
   readonly ports?: readonly { readonly name: string; readonly port: number; readonly default?: boolean }[];
   /** `{ sidecar_service: {} }` registers a sidecar with all defaults. */
   readonly connect?: InBothCases<{ native: boolean; sidecarService: ServiceDefinitionInput }>;

@@ -9,9 +9,15 @@ export interface ConfigInput extends ConfigSection<""> {
   /** The settings of plugins, by the name of a plugin object or by the module to load. */
   readonly plugins?: Readonly<Record<string, PluginSettings>> | readonly string[];
   // These three belong to our optional plugins, which core cannot import.
+  /** Makes this agent a read-only replica of the cluster at `address` (docs/guides/follow.md). */
   readonly follow?: SectionKeys<"address" | "token", string> & SectionKeys<"kv_prefixes" | "services", readonly string[]>;
+  /** Syncs the endpoints of Kubernetes Services into the catalog (docs/guides/kubernetes.md). */
   readonly kubernetes_sync?: { readonly enabled: boolean } & SectionKeys<"kubeconfig" | "node_name", string> &
     SectionKeys<"namespaces" | "watch_namespaces" | "shared_services", readonly string[]>;
+  /**
+   * Saves a snapshot to `path` every `interval`, such as "1h", and keeps the newest `retain` of
+   * them. A `retain` of 0 keeps all (docs/guides/snapshot-schedule.md).
+   */
   readonly snapshot_schedule?: SectionKeys<"interval" | "path", string> & {
     readonly retain?: number;
     readonly s3?: SectionKeys<

@@ -72,6 +72,7 @@ export class DnsResolver {
   readonly #silentSince = new Map<string, Millis>();
   #rotation = 0;
 
+  /** Does no I/O. The machine's hosts file and resolver settings are read when they are needed. */
   constructor(dependencies: DnsResolverOptions) {
     this.#dependencies = dependencies;
     this.#hosts = new MachineFile(dependencies, "/etc/hosts", parseHosts);

@@ -8,9 +8,13 @@ import { dnsRecordTypes, headerBytes, labelBytesMax, nameBytesMax, readUint16 } 
 
 /** A decoded DNS packet. Names are in lower case, without the dot at the end. */
 export interface DnsMessage {
+  /** The 16-bit ID that matches a response to its query. */
   readonly id: number;
+  /** The header's QR bit. False for a query. */
   readonly isResponse: boolean;
+  /** The question section. `type` is the numeric record type, such as 1 for A or 33 for SRV. */
   readonly questions: readonly { readonly name: string; readonly type: number }[];
+  /** The records of the answer section, in the order of the packet. */
   readonly answers: readonly DecodedDnsRecord[];
   /** The authority and the additional section. */
   readonly extras: readonly DecodedDnsRecord[];

@@ -6,7 +6,9 @@ import type { Millis } from "../types/ids.ts";
 
 /** @unstable The first delay of an exponential backoff, and the limit up to which it doubles. */
 export interface BackoffRange {
+  /** The delay before the first retry, in milliseconds. */
   readonly min: Millis;
+  /** The longest delay, in milliseconds. */
   readonly max: Millis;
 }
 
@@ -23,6 +25,7 @@ export class Backoff {
   readonly #range: BackoffRange;
   #retries = 0;
 
+  /** The first call of `next` returns `range.min`, and each further call doubles the delay. */
   constructor(range: BackoffRange) {
     this.#range = range;
   }

@@ -9,6 +9,9 @@ export class RateLimit {
   #tokens: number;
   #at: Millis;
 
+  /**
+   * Starts with `burst` tokens. `now` must come from the same clock as in later calls of `take`.
+   */
   constructor(burst: number, now: Millis) {
     this.#tokens = Math.max(0, burst);
     this.#at = now;

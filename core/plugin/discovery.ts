@@ -51,6 +51,7 @@ export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
  * of a WeakMap.
  */
 export interface DiscoveryContext {
+  /** Writes to the agent's log. Do not log an entry's credentials. */
   readonly logger: PluginLogger;
   /** "wan" for an entry of `retry_join_wan`. */
   readonly pool: "lan" | "wan";
@@ -69,8 +70,11 @@ export interface InternalDiscoveryProvider extends DiscoveryProvider<InternalDis
 
 /** The environment of a built-in provider. All calls for one entry get the same object. */
 export interface InternalDiscoveryContext {
+  /** The ports with which the provider reaches its source, such as `httpClient` and `host`. */
   readonly runtime: Runtime;
+  /** Writes to the agent's log. Do not log an entry's credentials. */
   readonly logger: Logger;
+  /** The gossip pool to join: "wan" for an entry of `retry_join_wan`. */
   readonly pool: "lan" | "wan";
   /** Absent in `consul discover` and `consul join`. */
   readonly agent?: AgentApi;

@@ -11,7 +11,14 @@ type LogFields = Readonly<Record<string, unknown>>;
  * dropped.
  *
  * @example
- * logger.info("Synced the inventory", { hosts: 12 });
+ * import { definePlugin } from "proconsul/plugin";
+ *
+ * export default definePlugin({
+ *   name: "inventory",
+ *   setup(context) {
+ *     context.logger.info("Loaded the inventory", { hosts: 12 });
+ *   },
+ * });
  */
 export interface PluginLogger {
   /** Logs at the level DEBUG. At every level, `fields` are appended as `key=value`. */

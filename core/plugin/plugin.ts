@@ -41,6 +41,7 @@ interface Schema<Value> {
 export interface InternalPlugin<Config = undefined> {
   /** Tells it apart from a plugin of the stable interface, which has another context. */
   readonly kind: "internal";
+  /** Identifies the plugin in the log and in `after`, and is its default configuration key. */
   readonly name: string;
   /** @unstable Ports that the plugin cannot work without. They are checked first. */
   readonly needs?: readonly Capability[];
@@ -94,10 +95,13 @@ export interface Lifecycle {
 export interface InternalContext<Config> {
   /** The plugin's own section, parsed by its schema. */
   readonly config: Config;
+  /** The ports for time, network and storage. Check that an optional one exists before using it. */
   readonly runtime: Runtime;
   /** A child logger with the plugin's name. */
   readonly logger: Logger;
+  /** The agent in which the plugin runs. Its calls do not use the plugin's token. */
   readonly agent: AgentApi;
+  /** Registers listeners for the agent's events, and filters that change its values. */
   readonly hooks: Hooks;
   /** Calls to other agents. */
   readonly rpc: Rpc;
@@ -105,6 +109,7 @@ export interface InternalContext<Config> {
   readonly server: ServerContext | undefined;
   /** @unstable The TLS and the servers of this client agent. Undefined on a server. */
   readonly client?: ClientContext | undefined;
+  /** Registers an extension for the point's owner. Throws if the point's `check` rejects it. */
   extend<Extension>(point: ExtensionPoint<Extension>, extension: Extension): void;
   /** All extensions registered so far. The list is complete when `start` is called. */
   extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
@@ -125,6 +130,7 @@ export interface InternalContext<Config> {
  * there, such as HTTP routes, DNS zones or discovery providers.
  */
 export interface ExtensionPoint<Extension> {
+  /** Must be unique in the agent, because points with the same name share their extensions. */
   readonly name: string;
   /** Called when an extension is registered. Throws if the extension does not fit. */
   readonly check?: (extension: Extension) => void;

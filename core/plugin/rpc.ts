@@ -54,6 +54,7 @@ export interface ServerContext {
   readonly catalogReader: CatalogReader;
   /** @unstable The same copy, with all its methods. */
   readonly catalog: Catalog;
+  /** Reads and writes the replicated state, with additions that only a server can offer. */
   readonly store: StoreApi & {
     /** Resolves when that copy is as fresh as the consistency mode demands. */
     fresh(consistency: Consistency, cancel?: Cancel): Promise<void>;
@@ -61,6 +62,7 @@ export interface ServerContext {
     /** Like `raft.write`, but keeps to the server's memory budget. */
     writeAsLeader(command: Command): Promise<CommandResult>;
   };
+  /** This server's own view of Raft. After a partition, it can briefly be out of date. */
   readonly raft: {
     isLeader(): boolean;
     /** The servers of the current configuration, this one included. */

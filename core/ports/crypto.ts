@@ -10,6 +10,7 @@ export const tagLength = 16;
  * operations out of order, differently on each runtime, and takes 2 to 20 times as long per packet.
  */
 export interface Crypto {
+  /** Returns `length` cryptographically secure random bytes, suitable for keys and tokens. */
   randomBytes(length: number): Bytes;
   /**
    * Returns the 16-byte MD5 hash. Only for file names that Consul derives from service IDs; it is

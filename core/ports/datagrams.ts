@@ -63,11 +63,13 @@ export interface Packet {
 
 /** A bound UDP socket. `local` contains the port that was actually assigned. */
 export interface DatagramSocket {
+  /** The bound address. If port 0 was requested, it has the port that the system assigned. */
   readonly local: Address;
   /**
    * Sends on a best-effort basis: the datagram may be lost, duplicated or reordered. Never throws
    * and never waits. Takes ownership of `payload`.
    */
   send(to: Address, payload: Bytes): void;
+  /** Stops receiving, and resolves when the socket is closed. */
   close(): Promise<void>;
 }

@@ -8,10 +8,15 @@ import type { Profiler } from "./profiler.ts";
  * platform's own form. Files below the data directory are accessed through Storage instead.
  */
 export interface Host {
+  /** The operating system as `process.platform` names it, such as "linux", "darwin" or "win32". */
   readonly platform: string;
+  /** The command-line arguments, without the paths of the runtime and of the program. */
   readonly argv: readonly string[];
+  /** The environment variables of this process. An unset variable is undefined. */
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The operating system's ID of this process, which goes into `pid_file`. */
   readonly pid: number;
+  /** Returns the name that the operating system reports. It is the default node name. */
   hostname(): string;
   /** The addresses of the machine's network interfaces. It may omit those that cannot send now. */
   interfaces(): readonly NetworkAddress[];
@@ -22,6 +27,7 @@ export interface Host {
   allInterfaces?(): readonly NetworkAddress[];
   /** How many file descriptors may be open; undefined when unlimited or unknown. */
   fileDescriptorsMax(): number | undefined;
+  /** Returns the current resident set size of the process, and the size of the JavaScript heap. */
   memory(): { readonly residentBytes: number; readonly heapUsedBytes: number; readonly heapTotalBytes: number };
   /** Returns this process's resource usage. Undefined if the runtime does not report it. */
   processUsage?(): Promise<ProcessUsage>;
@@ -69,6 +75,7 @@ export interface Host {
    * secrets, because another user may have created the path in advance.
    */
   createFile(path: string, content: ByteContent, mode: number): Promise<void>;
+  /** Removes a file or a symbolic link. Rejects if nothing exists at `path`. */
   removeFile(path: string): Promise<void>;
   /**
    * Replaces the file at `to` atomically and durably. The content of `from` is on disk before that.
@@ -81,11 +88,14 @@ export interface Host {
   isLink(path: string): Promise<boolean>;
   /** The names in the directory, sorted by bytes. */
   readDirectory(path: string): Promise<readonly string[]>;
+  /** Creates a directory and its missing parents durably. Does nothing if it already exists. */
   makeDirectory(path: string): Promise<void>;
+  /** Appends to a file. A missing file is created with the mode 0600. */
   appendFile(path: string, content: Bytes): Promise<void>;
 
   /** `stdout` and `stderr` block until everything is written, however slow the reader is. */
   stdout(text: string | Bytes): void;
+  /** Writes to standard error without adding a newline. It blocks as `stdout` does. */
   stderr(text: string): void;
   /**
    * Makes `stdout` and `stderr` non-blocking, for a process that must keep running even if nobody
@@ -143,11 +153,15 @@ export interface ProcessUsage {
 export interface NetworkAddress {
   /** The name of the interface, such as "eth0". */
   readonly name: string;
+  /** An IP literal without brackets and without a prefix length, such as "10.0.0.5". */
   readonly address: string;
+  /** The IP version of `address`. */
   readonly family: 4 | 6;
+  /** True if other machines cannot reach the interface, as with loopback. */
   readonly internal: boolean;
   /** How many bits of the address name its network. */
   readonly prefixLength: number;
+  /** The state and capabilities of the interface, which address templates can filter by. */
   readonly flags: readonly ("up" | "broadcast" | "loopback" | "point-to-point" | "multicast")[];
   /** Whether the default route leads through this interface. */
   readonly hasDefaultRoute: boolean;

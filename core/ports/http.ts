@@ -159,16 +159,24 @@ export interface HttpClient {
  * response.
  */
 export interface HttpClientRequest {
+  /** In upper case, such as "GET". */
   readonly method: string;
+  /** An absolute URL with the scheme http or https. */
   readonly url: string;
   /** The Unix socket to connect to, instead of the URL's host. */
   readonly socketPath?: string;
   /** Ignore HTTP_PROXY and related variables, for example to reach a cloud metadata service. */
   readonly withoutProxy?: boolean;
+  /** An array gives several values for one header. */
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
+  /** The complete request body. Default: none. */
   readonly body?: Bytes;
   /** Timeout for the whole exchange. Undefined: no limit. */
   readonly timeout?: Millis;
+  /**
+   * Options for an https URL. By default the server's certificate is verified against the URL's
+   * host; `skipVerify` turns that off.
+   */
   readonly tls?: Partial<TlsOptions> & { readonly skipVerify?: boolean };
   /**
    * The maximum number of redirects to follow; more are an error. With the default 0, the redirect
@@ -177,6 +185,7 @@ export interface HttpClientRequest {
   readonly redirectsMax?: number;
   /** Do not reuse the connection afterwards. */
   readonly closeAfter?: boolean;
+  /** Aborting it ends the request, which then rejects. */
   readonly cancel?: Cancel;
   /**
    * Receives the body of a successful response in chunks as it arrives. The `body` of the response
@@ -201,11 +210,14 @@ export interface HttpClientRequest {
 
 /** A response with its body. `truncated` is true if the body exceeded the request's limit. */
 export interface HttpClientResponse {
+  /** The HTTP status code. Check it, because an error status does not reject the request. */
   readonly status: number;
   /** The reason phrase, e.g. "OK". */
   readonly statusText: string;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
+  /** Empty if the body was passed to the request's `receive`. */
   readonly body: Bytes;
+  /** True if the body exceeded `responseBytesMax`, or was interrupted under `bodyMayBreakOff`. */
   readonly truncated: boolean;
 }

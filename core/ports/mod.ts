@@ -45,15 +45,25 @@ export { noMetrics } from "./telemetry.ts";
  * datagrams.
  */
 export interface Runtime {
+  /** Identifies the adapter, such as "node", "bun", "deno" or "web". */
   readonly name: string;
+  /** Time and timers in milliseconds. Tests replace it with virtual time. */
   readonly clock: Clock;
+  /** Random numbers for jitter and sampling. Use `crypto` for secrets. */
   readonly random: Random;
+  /** Secure random bytes, hashes and ciphers. */
   readonly crypto: Crypto;
+  /** The root logger, from which components derive named children. */
   readonly logger: Logger;
+  /** Records counters, gauges and samples. Times are in milliseconds. */
   readonly metrics: Metrics;
+  /** Opens UDP sockets, which gossip and DNS need. */
   readonly datagrams?: Datagrams;
+  /** Opens and accepts TCP connections. */
   readonly streams?: Streams;
+  /** Starts TLS on a connection that is already open. */
   readonly tls?: Tls;
+  /** Creates and parses X.509 certificates and their keys, as PEM strings. */
   readonly certificates?: Certificates;
   /** Opens the stores in a data directory or, if undefined, in memory. */
   readonly openStorage?: (dataDirectory: string | undefined) => Promise<Storage>;
@@ -62,16 +72,27 @@ export interface Runtime {
    * undefined if the system provides none. Undefined on runtimes without a machine of their own.
    */
   readonly bootId?: () => Promise<string | undefined>;
+  /** Runs child processes, such as script checks and watch handlers. */
   readonly processes?: ProcessRunner;
+  /** Opens listeners for HTTP/1.x and, over TLS, HTTP/2. The HTTP API needs it. */
   readonly httpServer?: HttpServer;
+  /** Sends HTTP and HTTPS requests, such as those of health checks. */
   readonly httpClient?: HttpClient;
+  /** Runs HTTP/2 sessions on connections that are already open. */
   readonly http2?: Http2;
+  /** The machine's files, environment variables, signals and terminal. */
   readonly host?: Host;
+  /** Reports the memory use and limits of the calling thread. */
   readonly memory?: Memory;
+  /** Reports changes of files, such as those of the configuration. */
   readonly fileWatch?: FileWatch;
+  /** Streams log lines to subscribers, for `consul monitor`. */
   readonly logFollow?: LogMonitor;
+  /** Streaming gzip, which snapshot archives need. */
   readonly compression?: Compression;
+  /** Durable timers, for runtimes that may unload the agent between requests. */
   readonly alarms?: Alarms;
+  /** The problems that the adapters report, such as a listener that refuses connections. */
   readonly warnings?: RuntimeWarnings;
 }
 

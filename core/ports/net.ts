@@ -3,7 +3,9 @@
  * accept a host name say so in their documentation.
  */
 export interface Address {
+  /** An IP literal without brackets, such as "10.0.0.1" or "::1". */
   readonly host: string;
+  /** From 0 to 65535. When listening, 0 lets the system choose a free port. */
   readonly port: number;
 }
 

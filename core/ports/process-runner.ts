@@ -89,14 +89,17 @@ export type ProcessExit =
 
 /** A command to run. `timeout` is in milliseconds. */
 export interface ProcessCommand {
+  /** A program with its arguments, or a command line for a shell. */
   readonly argv: CommandLine;
   /** Added to the agent's own environment. */
   readonly env: Readonly<Record<string, string>>;
+  /** After this many milliseconds, the command's whole process group is killed. */
   readonly timeout: Millis;
   /** How many bytes of the combined stdout and stderr to keep. Only the last bytes are kept. */
   readonly outputBytesMax: number;
   /** If set, stderr is kept out of `output`, and its last `errorBytesMax` bytes go to `errors`. */
   readonly errorBytesMax?: number;
+  /** The complete standard input of the command. Default: none. */
   readonly stdin?: Bytes;
   /**
    * If true, background processes that outlive the command are neither awaited nor killed. What

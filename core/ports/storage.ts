@@ -3,32 +3,42 @@ import type { LogIndex, NodeId, Term } from "../types/ids.ts";
 
 /** The state that Raft must persist in addition to the log. */
 export interface HardState {
+  /** The latest term that this server has seen. */
   readonly term: Term;
+  /** The candidate that got this server's vote in `term`. Undefined if it has not voted. */
   readonly votedFor: NodeId | undefined;
 }
 
 /** One log entry. `type` determines how `data` is read; see core/raft/messages.ts. */
 export interface LogEntry {
+  /** The position in the log. Indexes start at 1 and are consecutive. */
   readonly index: LogIndex;
+  /** The term of the leader that created the entry. */
   readonly term: Term;
+  /** The kind of entry, such as a command or a change of membership. Stores do not interpret it. */
   readonly type: number;
+  /** The encoded payload, which a store must return unchanged. */
   readonly data: Bytes;
 }
 
 /** One atomic write to a {@link RaftStore}. */
 export interface RaftWrite {
+  /** Replaces the stored term and vote. If it is absent, they stay as they are. */
   readonly hardState?: HardState;
   /**
    * Before appending, remove the entry at this index and all after it. 1 empties the log, which may
    * then continue at any index.
    */
   readonly truncateFrom?: LogIndex;
+  /** The entries to append, with consecutive indexes. May be empty. */
   readonly entries: readonly LogEntry[];
 }
 
 /** The content of a {@link RaftStore} at startup. */
 export interface StoredLog {
+  /** The term and vote that were written last. */
   readonly hardState: HardState;
+  /** The entries that compaction has not removed, in ascending order of index. */
   readonly entries: readonly LogEntry[];
   /**
    * The index of the last entry removed by compaction. It distinguishes a fully compacted log from
@@ -82,11 +92,15 @@ export interface RaftStore {
 
 /** Describes a stored snapshot. `index` and `term` are those of the last entry that it covers. */
 export interface SnapshotMeta {
+  /** Identifies the snapshot within its {@link SnapshotStore}. */
   readonly id: string;
+  /** The index of the last log entry that the snapshot covers. */
   readonly index: LogIndex;
+  /** The term of the entry at `index`. */
   readonly term: Term;
   /** The membership at `index`, encoded by core/raft/membership.ts. */
   readonly configuration: Bytes;
+  /** The index of the log entry that introduced `configuration`. */
   readonly configurationIndex: LogIndex;
   /** The size of the snapshot's content in bytes. */
   readonly size: number;
@@ -109,6 +123,7 @@ export interface SnapshotStore {
 
 /** The file system that holds the log and the snapshots. */
 export interface DiskSpace {
+  /** The capacity of the whole file system, including the space that other programs use. */
   readonly totalBytes: number;
   /** The space that this process may still use. */
   readonly freeBytes: number;
@@ -148,13 +163,17 @@ export const directoryInUseCause = "directory-in-use";
 
 /** The three stores of one data directory. A lock keeps it from being opened twice. */
 export interface Storage {
+  /** The Raft log, with the current term and vote. */
   readonly raft: RaftStore;
+  /** Snapshots of the replicated state, which replace the compacted part of the log. */
   readonly snapshots: SnapshotStore;
+  /** Small files that belong to this agent alone, such as its node ID. */
   readonly files: FileStore;
   /**
    * Measures the disk space. If that is not possible, the function is undefined or resolves with
    * undefined. It may reject, and never settles if the disk hangs. Calls never overlap.
    */
   readonly measureSpace?: (() => Promise<DiskSpace | undefined>) | undefined;
+  /** Closes the stores and releases the lock on the data directory. */
   close(): Promise<void>;
 }

@@ -57,7 +57,9 @@ export interface StreamListener {
 
 /** An ordered connection in both directions, such as one of TCP or TLS. */
 export interface ByteStream {
+  /** The address of this end of the connection. */
   readonly local: Address;
+  /** The address of the peer. */
   readonly remote: Address;
   /** @unstable Set on an accepted connection. Charge it with the memory that the peer uses. */
   readonly account?: ConnectionAccount | undefined;
@@ -77,6 +79,7 @@ export interface ByteStream {
   drained(): Promise<void>;
   /** Closes the writing side. Reading can continue. */
   closeWrite(): Promise<void>;
+  /** Closes both directions at once. Unsent bytes may be lost, and reads reject. */
   abort(reason: Error): void;
 }
 

@@ -11,10 +11,12 @@ export class CancelSource implements Cancel {
   /** Most have one listener. A connection has one for each of its calls, hence the set. */
   #listeners: (() => void) | Set<() => void> | undefined;
 
+  /** True from the first call of `abort` on. */
   get aborted(): boolean {
     return this.#aborted;
   }
 
+  /** The argument of the first call of `abort`. Undefined before that, or if it had none. */
   get reason(): unknown {
     return this.#reason;
   }
@@ -31,6 +33,7 @@ export class CancelSource implements Cancel {
     this.#listeners = undefined;
   }
 
+  /** Calls `listener` synchronously in `abort`. Does nothing if that has already happened. */
   addEventListener(_type: "abort", listener: () => void): void {
     if (this.#aborted) return;
     const held = this.#listeners;
@@ -39,6 +42,7 @@ export class CancelSource implements Cancel {
     else held.add(listener);
   }
 
+  /** Removes a listener. Does nothing if it is not registered. */
   removeEventListener(_type: "abort", listener: () => void): void {
     const held = this.#listeners;
     if (held === listener) this.#listeners = undefined;

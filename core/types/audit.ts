@@ -42,7 +42,9 @@ export interface AuditEvent {
 
 /** The ACL token with which an audited request was made. */
 export interface AuditToken {
+  /** The token's public ID, as `consul acl token list` shows it. It is not the secret. */
   readonly accessorId: string;
+  /** The text that the token's creator gave it. May be empty. */
   readonly description: string;
   /** Milliseconds since 1970. Undefined for the agent's recovery token. */
   readonly createTime: number | undefined;

@@ -48,6 +48,7 @@ export class AgentError extends Error {
   /** Identifies the kind of failure, such as "timeout" or "permission-denied". */
   readonly code: ErrorCode;
 
+  /** `options.message` and `options.cause` become the standard properties of the error. */
   constructor(code: ErrorCode, options: AgentErrorOptions) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "AgentError";

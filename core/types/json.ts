@@ -10,7 +10,10 @@ export type StringMap = Readonly<Record<string, string>>;
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** A JSON object, as opposed to an array or a scalar. */
-export type JsonObject = { readonly [key: string]: Json };
+export type JsonObject = {
+  /** Any JSON value. A key that is absent reads as undefined. */
+  readonly [key: string]: Json;
+};
 
 /**
  * JSON whose whole numbers beyond 2^53 are bigints: KV flags use all of their 64 bits, and a double

@@ -20,6 +20,7 @@ export type Severity = "critical" | "warning";
 export interface WarningType {
   /** Stable and in kebab-case, such as "servers-unreachable". Alerts and scripts match on it. */
   readonly code: string;
+  /** "critical" if something does not work now, and "warning" for all other problems. */
   readonly severity: Severity;
   /** A sentence that says what is wrong. */
   readonly summary: string;

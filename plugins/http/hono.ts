@@ -20,6 +20,7 @@ export const bodyBytesMax = 1 << 20;
 export interface HttpMiddleware {
   /** A pattern of Hono, such as "/v1/kv/*". Default: all paths. */
   readonly path?: string;
+  /** Calls `next` to pass the request on, or returns a response to end it early. */
   readonly handler: MiddlewareHandler;
   /** Also wraps the requests of the typed clients inside the agent. Default: false. */
   readonly appliesInProcess?: boolean;

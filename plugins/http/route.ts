@@ -14,6 +14,7 @@ export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";
 
 /** A request, from a socket or from inside the process. */
 export interface HttpRequest {
+  /** The HTTP method, such as "GET" or "PUT". */
   readonly method: string;
   /** Percent-decoded once, and otherwise as it was sent. */
   readonly path: string;
@@ -24,11 +25,13 @@ export interface HttpRequest {
   readonly rest: string;
   /** The path and the query as the client sent them. */
   readonly target: string;
+  /** The parameters of the query string, percent-decoded. */
   readonly query: QueryValues;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
   /** All headers, with their names in lower case. */
   headers(): Iterable<[name: string, value: string]>;
+  /** The peer's address. A request from inside the process has 127.0.0.1 and port 0. */
   readonly from: Address;
   /**
    * Reads the whole body. Rejects with `too-large` if it is longer than `bytesMax`, and with
@@ -48,9 +51,11 @@ export interface HttpRequest {
 
 /** A reply that costs less than a `Response` object. The agent's own routes use it. */
 export interface HttpReply {
+  /** The HTTP status code, such as 200. */
   readonly status: number;
   /** Names and values in turn, without Content-Length. */
   readonly headers: readonly string[];
+  /** The complete, encoded body. Ignored if `stream` is set. */
   readonly body: Bytes;
   /**
    * Replaces the body. The stream ends by itself, or when the client disconnects. Only routes with
@@ -78,6 +83,7 @@ export type RoutePermissions =
  * long prefix over a short one.
  */
 export interface Route {
+  /** Begins with a slash. With a slash at its end, it matches all paths below it. */
   readonly path: string;
   /**
    * Other methods get 405 with `Allow`, and OPTIONS is answered automatically. If the list is

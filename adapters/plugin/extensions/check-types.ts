@@ -45,6 +45,7 @@ export interface CheckType<Settings = unknown> {
 
 /** The result of one run of a health check. */
 export interface CheckResult {
+  /** A "critical" instance is left out of DNS responses. One with "warning" stays by default. */
   readonly status: "passing" | "warning" | "critical";
   /** Visible to everyone who may read the check. Cut at `check_output_max_size`. Default: "". */
   readonly output?: string;

@@ -24,8 +24,9 @@ export interface PluginEvents {
 export interface ClusterMemberInfo {
   /** The name of its node. */
   readonly name: string;
-  /** The IP address and the port of its gossip. */
+  /** The IP address that it advertises for gossip. */
   readonly address: string;
+  /** The gossip port, usually 8301. It is not the port of the HTTP API. */
   readonly port: number;
   /** Its gossip tags. `role` is "consul" for a server, and "node" for a client agent. */
   readonly tags: Readonly<Record<string, string>>;

@@ -5,9 +5,11 @@ import type { PluginScope } from "../support/scope.ts";
 
 /** One measurement of the agent that has passed the filters of the block `telemetry`. */
 export interface Metric {
+  /** How to aggregate `value`: add up counters, keep a gauge's last value, summarize samples. */
   readonly kind: "counter" | "gauge" | "sample";
   /** The full name, such as "consul.raft.apply". */
   readonly name: string;
+  /** Distinguish the series that share a name. Empty if the metric has none. */
   readonly labels: Readonly<Record<string, string>>;
   /** The increment of a counter, the value of a gauge, or a sample. Times are in milliseconds. */
   readonly value: number;

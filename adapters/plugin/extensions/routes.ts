@@ -62,6 +62,7 @@ export interface RouteContext {
 
 /** An ACL permission, such as `{ resource: "key", action: "read", name: "config/web" }`. */
 export interface RoutePermission {
+  /** The kind of ACL rule that must grant the access, named as in a policy. */
   readonly resource:
     | "acl"
     | "agent"
@@ -76,6 +77,7 @@ export interface RoutePermission {
     | "query"
     | "service"
     | "session";
+  /** The access level that the caller's token needs. A "write" rule also grants "read". */
   readonly action: "read" | "write";
   /** Required for resources that have names. For "agent" and "node", the default is this node. */
   readonly name?: string;

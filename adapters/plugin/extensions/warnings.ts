@@ -9,12 +9,26 @@ import type { PluginScope } from "../support/scope.ts";
  * log and in the metric `consul.agent.warnings`. All of them are cleared when the plugin stops.
  *
  * @example
- * try {
- *   await syncInventory();
- *   warnings.clear("sync-failing");
- * } catch (error) {
- *   warnings.raise({ code: "sync-failing", cause: String(error), remedy: "Check the inventory's URL." });
- * }
+ * import { definePlugin } from "proconsul/plugin";
+ *
+ * export default definePlugin({
+ *   name: "inventory",
+ *   setup({ addTask, consul, warnings }) {
+ *     addTask(async ({ signal }) => {
+ *       for await (const entry of consul.kv.watch("inventory/url", { signal })) {
+ *         if (entry === undefined) {
+ *           warnings.raise({
+ *             code: "url-missing",
+ *             cause: "The key inventory/url does not exist.",
+ *             remedy: "Create it with `consul kv put`.",
+ *           });
+ *         } else {
+ *           warnings.clear("url-missing");
+ *         }
+ *       }
+ *     });
+ *   },
+ * });
  */
 export interface PluginWarnings {
   /**

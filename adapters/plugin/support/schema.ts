@@ -10,6 +10,7 @@ export type Schema<Output> = StandardSchema<Output> | { parse(input: Readonly<Re
 
 /** The part of version 1 of Standard Schema (https://standardschema.dev) that the agent uses. */
 export interface StandardSchema<Output> {
+  /** Provided by libraries such as Zod, Valibot and ArkType. `validate` may be async. */
   readonly "~standard": {
     readonly version: 1;
     readonly vendor: string;

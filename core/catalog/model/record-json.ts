@@ -10,8 +10,11 @@ import type { CheckFields, NodeRecord, ServiceFields } from "./records.ts";
  * that are undefined. Throws if a field has a wrong type, because the catalog trusts the types.
  */
 export const recordFromJson: {
+  /** Reads a node, such as the `Node` of an item of /v1/health/service. */
   node(json: object): NodeRecord;
+  /** Reads a service without its node, such as the `Service` of an item of /v1/health/service. */
   service(json: object): ServiceFields;
+  /** Reads a health check, such as one of the `Checks` of an item of /v1/health/service. */
   check(json: object): CheckFields;
 } = { node: checkedReader(nodeRecordShape), service: checkedReader(serviceFieldsShape), check: checkedReader(checkFieldsShape) };
 

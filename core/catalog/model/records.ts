@@ -50,12 +50,19 @@ type ServiceKind = "" | "connect-proxy" | "mesh-gateway" | "terminating-gateway"
 
 /** A service as it is registered, without its node. */
 export interface ServiceFields {
+  /** "" for an ordinary service, or a role in the service mesh, such as "connect-proxy". */
   readonly kind: ServiceKind;
+  /** Identifies the instance. It is unique on its node, but not across the datacenter. */
   readonly id: string;
+  /** The name under which clients look up the service. All its instances share it. */
   readonly service: string;
+  /** Free-form labels by which DNS and HTTP queries can filter instances. */
   readonly tags: readonly string[];
+  /** An IP address or a host name. If it is "", clients use the node's address. */
   readonly address: string;
+  /** Further addresses with their ports, by a tag such as "lan" or "wan". */
   readonly taggedAddresses: Readonly<Record<string, ServiceAddress>> | undefined;
+  /** Free-form key-value pairs, which filter expressions can match. */
   readonly meta: StringMap | undefined;
   /** The default port if there are several. */
   readonly port: number;
@@ -63,14 +70,20 @@ export interface ServiceFields {
   readonly ports?: readonly ServicePort[] | undefined;
   /** Set if the service listens on a Unix socket. */
   readonly socketPath?: string | undefined;
+  /** The region and zone in which the instance runs. */
   readonly locality?: Locality | undefined;
+  /** The weights in DNS SRV records while the instance is passing, and while it has a warning. */
   readonly weights: Weights;
+  /**
+   * If true, the agent keeps tags that were changed in the catalog instead of restoring its own.
+   */
   readonly enableTagOverride: boolean;
   /**
    * Consul's Proxy object under Consul's key names, defaults filled in; undefined for a typical
    * service.
    */
   readonly proxy: JsonObject | undefined;
+  /** True if the service handles the mesh's mutual TLS itself, without a sidecar proxy. */
   readonly connectNative: boolean;
 }
 

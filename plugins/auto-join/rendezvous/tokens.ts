@@ -8,9 +8,13 @@ import type { Table } from "./table.ts";
 
 /** Describes a token of a rendezvous server, without its secret. */
 export interface TokenInfo {
+  /** The part of the token before the dot: 16 hexadecimal digits. It is safe to log. */
   readonly id: string;
+  /** The only infrastructure to which the token grants access, such as "me/infrastructure". */
   readonly infrastructure: string;
+  /** A note from the token's creator: one line of at most 200 characters. */
   readonly description: string;
+  /** Milliseconds since 1970, by the rendezvous server's clock. */
   readonly createdAt: EpochMillis;
 }
 
