@@ -50,7 +50,7 @@ export async function readTlsSettings(source: SettingSource): Promise<ClientTlsS
   }
   for (const file of files) {
     const content = await readText(source, file, unusable);
-    // An empty list would stand for the system's root CAs, which the user has not asked for.
+    // An empty list would mean the system's root CAs, which the user has not requested.
     caPem.push(splitCertificates(content).length > 0 ? content : unusable(`Couldn't parse PEM in: ${file}`));
   }
   return {
@@ -61,7 +61,10 @@ export async function readTlsSettings(source: SettingSource): Promise<ClientTlsS
   };
 }
 
-/** In a handshake, each runtime would report a wrong pair in other words, and without the files. */
+/**
+ * Validates the pair here, because in a handshake each runtime would report a mismatch in different
+ * words, and without the file names.
+ */
 async function readPair(
   source: SettingSource,
   { certificate, key }: { readonly certificate: string; readonly key: string },
