@@ -5,6 +5,12 @@ export const areas = {
     sources: ["plugins/dns"],
     tests: ["plugins/dns/"],
   },
+  wal: {
+    sources: ["wal", "wal-batch", "wal-log", "wal-mark", "wal-tear", "raft-store", "snapshot-file", "snapshot-files"].map(
+      (name) => `adapters/shared/storage/${name}.ts`,
+    ),
+    tests: ["adapters/shared/wal", "adapters/shared/snapshot-file", "runtimes/storage"],
+  },
   checks: {
     sources: ["core/agent/checks"],
     tests: ["core/agent/checks/", "core/agent/local/registrations", "core/agent/local/reboot", "adapters/connection-checks"],
