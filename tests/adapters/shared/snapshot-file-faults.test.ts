@@ -276,6 +276,16 @@ describe("removing older snapshots", () => {
     }
   });
 
+  it("SnapshotFiles.latest checks a deleted snapshot again if a file of its name is put back", async () => {
+    const fixture = new Fixture();
+    const older = await fixture.save(1);
+    const newest = await fixture.save(2);
+    await fixture.store.removeOlder();
+    fixture.directory.files.remove(newest.id);
+    fixture.directory.put(older.id, utf8("rubbish"));
+    await assert.rejects(fixture.store.latest(), { code: "snapshot-corrupt" });
+  });
+
   it("SnapshotFiles.removeOlder deletes nothing if the newest snapshot disappears meanwhile", async () => {
     const fixture = new Fixture();
     const { directory } = fixture;

@@ -491,6 +491,13 @@ describe("writing the WAL's durability mark", () => {
     assert.deepEqual(indexes(await fixture.restartAfterPowerFailure()), [1, 2]);
   });
 
+  it("the WAL's mark covers the records that were found at the start, even if no write follows", async () => {
+    const fixture = await Fixture.with(2);
+    await fixture.restart();
+    await fixture.fireTimers();
+    assert.equal(fixture.mark, "2 durable, 0 committed");
+  });
+
   it("the WAL writes no mark for a log that it could only read", async () => {
     const fixture = await Fixture.with(2);
     fixture.directory.failOnce("make");
