@@ -1,4 +1,4 @@
-/** The order in which a snapshot is written, and what happens if a step fails or a file is damaged. */
+/** The steps of saving a snapshot, and what happens if one fails or a file is damaged. */
 import {
   decodeHead,
   encodeHead,
@@ -138,6 +138,14 @@ describe("saving a snapshot", () => {
     await store.save(head, stream());
     head.configuration.fill(0);
     assert.deepEqual((await store.latest())?.configuration, utf8("m"));
+  });
+
+  it("SnapshotFiles reads back a header of exactly the largest size", async () => {
+    const fixture = new Fixture();
+    const headWith = (length: number) => ({ ...headAt(1), configuration: new Uint8Array(length) });
+    const excess = encodeHead(headWith(headBytesMax)).length - headBytesMax;
+    await fixture.store.save(headWith(headBytesMax - excess), stream());
+    assert.equal((await fixture.restart().latest())?.configuration.length, headBytesMax - excess);
   });
 
   it("SnapshotFiles.save refuses a header or a name that could not be read back", async () => {

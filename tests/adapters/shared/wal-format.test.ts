@@ -1,4 +1,4 @@
-/** The exact bytes of the WAL's files, and what the decoders refuse although its checksum is good. */
+/** The exact bytes of the WAL's files, and the input that its decoders refuse. */
 import {
   decodeSegmentHeader,
   encodeRecord,

@@ -411,7 +411,7 @@ describe("the WAL after a failed write", () => {
   it("the WAL accepts a write after two failed ones that have both left no record", async () => {
     const fixture = await Fixture.with(1);
     await fixture.failWrite(2, "write 1.wal");
-    // The first write of the next call comes from opening the log, so only its new segment can fail.
+    // This record needs a new segment, so the write fails after the log was opened again.
     const large = { entries: [entry(2, 1, new Uint8Array(2000).fill(1))] };
     fixture.directory.failOnce("create 2.wal.tmp");
     await assert.rejects(fixture.store.write(large), { code: "storage-failed" });
