@@ -14,7 +14,7 @@ import { isStreamSocketBound } from "./unix-datagrams.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
-/** The errors for a socket without a listener. macOS has the last for a file of another kind. */
+/** The errors for a socket without a listener. macOS reports the last one for a non-socket file. */
 const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED", "ENOTSOCK"];
 
 /**
@@ -24,8 +24,8 @@ const absentCodes = process.platform === "win32" ? ["ENOENT"] : ["ECONNREFUSED",
  *   path ──is anybody there?──► no ──rename──► aside ──is anybody there?──► no ──► removed
  *                                                                       └─► yes ──► back to path
  *
- * The second question is for two processes that start at the same time. One may have listened at
- * `path` already when the other renames what it takes for a leftover.
+ * The second probe handles two processes that start at the same time. One may already be listening
+ * at `path` when the other renames what it believes is a leftover.
  */
 export async function removeStaleSocket(path: string): Promise<boolean> {
   const name = await openSafeName(path).catch(() => undefined);
@@ -83,7 +83,7 @@ function connectAndClose(path: string): Promise<void> {
 }
 
 /**
- * The connections to a process that is paused fill its queue. Linux then says EAGAIN, but Bun and
+ * Connections to a paused process fill its accept queue. Linux then reports EAGAIN, but Bun and
  * macOS report a refused connection, as for a dead socket.
  */
 async function hasFullQueue(path: string, ending: string): Promise<boolean> {

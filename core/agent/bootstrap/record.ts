@@ -4,8 +4,9 @@
  *
  *   CRC-32 of the rest, big-endian │ CBOR of the record
  *
- * Each change is durable before anybody hears of it. If a change cannot be stored, nobody relies on
- * it, and the next change replaces it. So it does not matter whether the disk kept it.
+ * Each change is durable before it is reported to another server. If a change cannot be stored,
+ * nothing relies on it, and the next change replaces it, so it does not matter whether the disk
+ * kept it.
  */
 import { encode, tryDecode } from "../../codec/cbor.ts";
 import { crc32 } from "../../codec/checksums.ts";
@@ -44,7 +45,7 @@ export interface BootstrapRecord {
    * enrolls again.
    */
   readonly claimed: readonly NodeId[];
-  /** Stays when the cluster has been bootstrapped. */
+  /** Remains set after the cluster has been bootstrapped. */
   readonly enrollment: AttemptEnrollment | undefined;
 }
 
@@ -53,7 +54,7 @@ export const emptyRecord: BootstrapRecord = { highest: 0, claimed: [], enrollmen
 /** Existing data directories have the record under this name. */
 export const recordFileName = "raft/bootstrap";
 const checksumBytes = 4;
-/** The longest record. 255 servers take about 80 kB. */
+/** The maximum size of a record. 255 servers take about 80 kB. */
 const recordBytesMax = 1024 * 1024;
 
 export function encodeRecord(record: BootstrapRecord): Bytes {
@@ -64,7 +65,7 @@ export function encodeRecord(record: BootstrapRecord): Bytes {
   return file;
 }
 
-/** Returns undefined if the bytes are no record. */
+/** Returns undefined if the bytes are not a valid record. */
 export function decodeRecord(file: Bytes): BootstrapRecord | undefined {
   if (file.length < checksumBytes || file.length > recordBytesMax) return undefined;
   const content = file.subarray(checksumBytes);
