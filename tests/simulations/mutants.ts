@@ -249,8 +249,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "a new leader knows of no session",
     "core/agent/leader/sessions.ts",
-    "this.#timers.add(session);\n      // The leader that began",
-    "// The leader that began",
+    "this.#timers.add(session);\n      // The leader that started",
+    "// The leader that started",
   ),
   one(
     "a lock-delay is counted in seconds",
