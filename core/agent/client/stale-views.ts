@@ -88,6 +88,7 @@ interface TokenState {
   /** Undefined until a server has confirmed the token, and after one has refused to. */
   confirmedAt: Millis | undefined;
   isFetching: boolean;
+  hasFailedLookup: boolean;
 }
 
 export class StaleViews {
@@ -370,7 +371,12 @@ export class StaleViews {
   }
 
   #track(token: string): void {
-    const state = this.#tokens.get(token) ?? { grants: undefined, confirmedAt: undefined, isFetching: false };
+    const state = this.#tokens.get(token) ?? {
+      grants: undefined,
+      confirmedAt: undefined,
+      isFetching: false,
+      hasFailedLookup: false,
+    };
     this.#tokens.set(token, state);
     if (state.grants === undefined || state.confirmedAt === undefined) void this.#confirm(token, state);
     this.#sweepLater();
@@ -382,10 +388,13 @@ export class StaleViews {
     state.isFetching = true;
     try {
       const grants = await grantsOf(token || anonymousToken.secret);
-      if (grants === undefined || (state.grants !== undefined && !deepEqual(state.grants, grants))) this.#endAll(token);
+      // If the first lookup has failed, the views were read with permissions that are unknown.
+      const mayHaveChanged = state.grants === undefined ? state.hasFailedLookup : !deepEqual(state.grants, grants);
+      if (grants === undefined || mayHaveChanged) this.#endAll(token);
       state.grants = grants;
       state.confirmedAt = clock.monotonic();
     } catch (error) {
+      state.hasFailedLookup = true;
       if (!isServerOutageError(error)) state.confirmedAt = undefined;
     } finally {
       state.isFetching = false;

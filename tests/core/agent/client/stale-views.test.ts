@@ -109,6 +109,13 @@ describe("the tokens of stale views", () => {
       assert.equal(await isServed(), expected);
     });
 
+  it("a stale view is discarded if the first lookup of its token failed, because its grants are unknown", async () => {
+    const { clock, servers, isServed } = await clientAfterRead(overload);
+    servers.lookup = grantsWith([]);
+    await clock.advance(refreshInterval);
+    assert.equal(await isServed(), false);
+  });
+
   it("a read has a token confirmed again whose last lookup was refused", async () => {
     const { clock, servers, isServed } = await clientAfterRead(readsWeb);
     servers.lookup = overload;
