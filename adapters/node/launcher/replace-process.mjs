@@ -1,3 +1,4 @@
+// @ts-self-types="./replace-process.d.mts"
 // This file is JavaScript, because the scripts of a clone use it before anything is built.
 import { closeTerminalsAtExit } from "../../node-api/host/terminal.mjs";
 
