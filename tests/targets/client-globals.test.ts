@@ -1,5 +1,5 @@
 /** The client on Node, with imitations of the globals and the gaps of other runtimes. */
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { createRequire } from "node:module";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
@@ -113,10 +113,10 @@ it("the lock of an ID gives up after two seconds on a taken port, and at once af
   test.mock.method(performance, "now", () => closed * 100);
   for (const [code, attempts] of Object.entries({ EADDRINUSE: 20, EACCES: 1 })) {
     closed = 0;
-    const createSocket = () => ({
-      close: () => closed++,
-      on: (_: string, fail: (error: object) => void) => ({ bind: () => fail({ code }) }),
-    });
+    const createSocket = () => {
+      const socket = new EventEmitter();
+      return Object.assign(socket, { close: () => closed++, bind: () => socket.emit("error", { code }) });
+    };
     const { platform } = load({ process }, (name) =>
       name === "node:dgram" ? { createSocket } : createRequire(import.meta.url)(name),
     );
