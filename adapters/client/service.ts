@@ -1,4 +1,5 @@
 /** Finding the healthy instances of a service. */
+import { formatAddress } from "../../core/ports/net.ts";
 import { listOf, type Rules, string } from "../../core/values/rules.ts";
 import { parseOptions } from "./arguments.ts";
 import { ConsulError } from "./errors.ts";
@@ -113,14 +114,12 @@ function instancesOf(rows: readonly Row[]): Instance[] {
   return rows.map(({ Node, Service }) => {
     const address = Service.Address || Node.Address;
     const port = Service.Port ?? 0;
-    const hostname = address.includes(":") ? `[${address}]` : address;
-
     return {
       id: Service.ID,
       node: Node.Node,
       address,
       port,
-      host: `${hostname}:${port}`,
+      host: formatAddress({ host: address, port }),
       tags: Service.Tags ?? [],
       meta: Service.Meta ?? {},
       weight: Service.Weights?.Passing ?? 1,

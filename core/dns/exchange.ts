@@ -2,7 +2,7 @@
  * One question to one DNS server. Every request uses a new port and a random ID, so that someone
  * who cannot see the request cannot forge an answer.
  */
-import { parseUnmappedIp } from "../go/ip.ts";
+import { parseUnmappedIp, withoutZone } from "../go/ip.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Datagrams } from "../ports/datagrams.ts";
@@ -103,9 +103,8 @@ function isCutShort(reply: Bytes): boolean {
  * guessing our port and the ID, with as many packets as they like.
  */
 function isSame(left: Address, right: Address): boolean {
-  const ipv6Zone = /%.*/s;
-  const one = parseUnmappedIp(left.host.replace(ipv6Zone, ""));
-  const other = parseUnmappedIp(right.host.replace(ipv6Zone, ""));
+  const one = parseUnmappedIp(withoutZone(left.host));
+  const other = parseUnmappedIp(withoutZone(right.host));
   return left.port === right.port && one !== undefined && other !== undefined && equalBytes(one, other);
 }
 

@@ -2,7 +2,7 @@
  * The machine's files about names: /etc/hosts, /etc/resolv.conf and /etc/services, read as Go reads
  * them.
  */
-import { parseIp } from "../go/ip.ts";
+import { parseIp, withoutZone } from "../go/ip.ts";
 import type { Address } from "../ports/net.ts";
 import type { Millis } from "../types/ids.ts";
 
@@ -114,5 +114,5 @@ function wordsOf(line: string): readonly string[] {
 }
 
 function isIp(text: string): boolean {
-  return parseIp(text.replace(/%.*$/, "")) !== undefined;
+  return parseIp(withoutZone(text)) !== undefined;
 }

@@ -8,7 +8,7 @@
  * stop everything else. Here, a name without an answer costs nobody else anything: lookups run
  * side by side, and if there are too many, the one that has waited longest gives up.
  */
-import { formatIp, parseIp, parseSocketIp, parseUnmappedIp } from "../go/ip.ts";
+import { formatIp, parseIp, parseSocketIp, parseUnmappedIp, withoutZone } from "../go/ip.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -267,7 +267,7 @@ function codeOf(error: unknown): AgentError["code"] {
 type Kind = "ipv4" | "loopback" | "link" | "local" | "global";
 
 function kindOf(address: string): Kind {
-  const ip = parseUnmappedIp(address.replace(/%.*/s, ""));
+  const ip = parseUnmappedIp(withoutZone(address));
   if (ip === undefined || ip.length === 4) return "ipv4";
   const [first = 0, second = 0] = ip;
   if ((first & 0xfe) === 0xfc) return "local";

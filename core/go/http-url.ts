@@ -4,7 +4,7 @@
  * check, and they rewrite paths with "//", "." and "..".
  */
 import { badRequest } from "../types/errors.ts";
-import { parseIp } from "./ip.ts";
+import { parseIp, withoutZone } from "./ip.ts";
 import { percentEncode } from "./url.ts";
 
 export interface HttpUrl {
@@ -85,7 +85,7 @@ function parseAuthority(given: string): { readonly host: string; readonly port: 
   if (!/^\d*$/.test(port) || Number(port) > 65_535) throw badRequest(`invalid port ${JSON.stringify(`:${port}`)} after host`);
   // The zone of an IPv6 address begins with an escaped "%" in URLs. It means nothing to a server.
   const host = match[1]?.replace(/%25/, "%") ?? asciiHost(match[2] ?? "");
-  const shown = host.includes(":") ? `[${host.replace(/%.*/s, "")}]` : host;
+  const shown = host.includes(":") ? `[${withoutZone(host)}]` : host;
   return { host, port: port === "" ? undefined : Number(port), authority: port === "" ? shown : `${shown}:${port}` };
 }
 

@@ -27,9 +27,16 @@ export function ipFamilyOf(text: string): "ipv4" | "ipv6" | undefined {
   return address.length === 4 ? "ipv4" : "ipv6";
 }
 
+const zonePattern = /%.*/s;
+
+/** Removes the zone of an IPv6 address, so that "fe80::1%eth0" becomes "fe80::1". */
+export function withoutZone(host: string): string {
+  return host.replace(zonePattern, "");
+}
+
 /** True for an address in 127.0.0.0/8, and for ::1. False for any name, also "localhost". */
 export function isLoopback(host: string): boolean {
-  const ip = parseUnmappedIp(host.replace(/%.*/s, ""));
+  const ip = parseUnmappedIp(withoutZone(host));
   return ip !== undefined && (ip.length === 4 ? ip[0] === 127 : formatIpv6(ip) === "::1");
 }
 

@@ -2,8 +2,10 @@
  * Load balancing, outlier detection and the retry budget. The constants are Envoy's defaults,
  * except for the times of an ejection, which are shorter.
  */
+
 import { crc32 } from "../../../core/codec/checksums.ts";
 import type { LoadBalancer } from "../../../core/connect/config-entries.ts";
+import { formatAddress } from "../../../core/ports/net.ts";
 import { utf8 } from "../../../core/types/bytes.ts";
 
 /** `consecutive_5xx`. */
@@ -50,8 +52,7 @@ export class Endpoint {
     this.address = address;
     this.port = port;
     this.datacenter = datacenter;
-    const hostname = address.includes(":") ? `[${address}]` : address;
-    this.host = `${hostname}:${port}`;
+    this.host = formatAddress({ host: address, port });
   }
 }
 

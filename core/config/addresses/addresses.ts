@@ -3,7 +3,7 @@
  * are Consul's.
  */
 
-import { inNetworks, parseIp, specialNetworks } from "../../go/ip.ts";
+import { inNetworks, parseIp, specialNetworks, withoutZone } from "../../go/ip.ts";
 import { goQuote } from "../../go/text.ts";
 import { formatAddress } from "../../ports/net.ts";
 import { configuredInterfaces, expandTemplate, type NetworkInterfaceSource } from "./sockaddr.ts";
@@ -123,7 +123,7 @@ export function detectAdvertiseAddress(family: 4 | 6, host: NetworkInterfaceSour
   const outward = all.filter((entry) => !entry.internal);
   const candidates = (outward.length > 0 ? outward : all)
     .filter((entry) => entry.family === family)
-    .map((entry) => entry.address.replace(/%.*$/, ""))
+    .map((entry) => withoutZone(entry.address))
     .filter((address) => {
       const ip = parseIp(address);
       return ip !== undefined && inNetworks(ip, [...specialNetworks, ...loopbackAndLink]) === (family === 4);

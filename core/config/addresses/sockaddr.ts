@@ -5,7 +5,7 @@
  * All functions of hashicorp/go-sockaddr are here; the lists that they return and take are in
  * interface-addresses.ts, and the template language is in core/go/template.ts.
  */
-import { parseIp } from "../../go/ip.ts";
+import { parseIp, withoutZone } from "../../go/ip.ts";
 import {
   executeTemplate,
   TemplateError,
@@ -168,7 +168,7 @@ export function configuredInterfaces(host: NetworkInterfaceSource): readonly Net
 
 function allAddresses(host: NetworkInterfaceSource): Addresses {
   return configuredInterfaces(host).flatMap((entry): readonly InterfaceAddress[] => {
-    const ip = parseIp(entry.address.replace(/%.*$/, ""));
+    const ip = parseIp(withoutZone(entry.address));
     return ip === undefined ? [] : [{ ...entry, ip }];
   });
 }

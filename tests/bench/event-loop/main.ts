@@ -4,9 +4,11 @@
  *
  * usage: node tests/bench/event-loop/main.ts [--rounds N]
  */
+
 import { parseArgs } from "node:util";
 import { pipelines, sendOnManyConnections, startAgentForPipelines } from "../../support/pipelines.ts";
 import { temporaryFolder } from "../../support/system.ts";
+import { median } from "../side-by-side/figures.ts";
 import { measureLargePool } from "./large-pool.ts";
 import { measureLargeRequests } from "./large-requests.ts";
 import { type Measurement, TurnMeter } from "./meter.ts";
@@ -31,9 +33,7 @@ async function* measurePipelines(): AsyncGenerator<Measurement> {
 
 async function printRows(agent: string, measurements: AsyncIterable<Measurement>): Promise<void> {
   for await (const [name, turns] of measurements) {
-    const sorted = turns.toSorted((left, right) => left - right);
-    const median = sorted[Math.floor(sorted.length / 2)];
-    console.log(`| ${agent} | ${name} | ${median} | ${sorted.at(-1)} |`);
+    console.log(`| ${agent} | ${name} | ${median(turns)} | ${Math.max(...turns)} |`);
   }
 }
 
