@@ -34,7 +34,7 @@ import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type SharedReply, textReply } from "./reply.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
-import { type HttpReply, type HttpRequest, inProcessAddress, type Route, sourceOf } from "./route.ts";
+import { callerIpOf, type HttpReply, type HttpRequest, inProcessAddress, type Route } from "./route.ts";
 import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
@@ -155,7 +155,7 @@ export class HttpApp {
     const begun = this.#context.clock.monotonic();
     const secret = headerToken(request);
     try {
-      const found = await read.read({ minIndex: index, wait, cancel: request.cancel, source: sourceOf(request) }, secret);
+      const found = await read.read({ minIndex: index, wait, cancel: request.cancel, source: callerIpOf(request) }, secret);
       const reply = found.rendered.isTooLarge ? await read.stream(found, request, secret) : replyWithCurrentIndex(found);
       this.#record(request, read, secret, reply.status, begun);
       return this.#finish("api", reply, request);

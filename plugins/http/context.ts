@@ -18,7 +18,7 @@ import { AgentError } from "../../core/types/errors.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
 import { errorReply, jsonBody } from "./reply.ts";
-import { type HttpReply, type HttpRequest, sourceOf } from "./route.ts";
+import { callerIpOf, type HttpReply, type HttpRequest } from "./route.ts";
 import {
   buildRenderedReply,
   createSharedReplyRead,
@@ -146,7 +146,7 @@ export async function serveShared<Kind extends QueryKind>(
 
 /** Does not wait for a change, but `cancel` can end the read while it waits for a leader. */
 export function nonBlockingOptions(request: Pick<HttpRequest, "cancel" | "from">): BlockingOptions {
-  return { minIndex: 0, wait: 0, cancel: request.cancel, source: sourceOf(request) };
+  return { minIndex: 0, wait: 0, cancel: request.cancel, source: callerIpOf(request) };
 }
 
 interface Source {

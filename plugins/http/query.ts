@@ -12,7 +12,7 @@ import { goQuote } from "../../core/go/text.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { cacheControlOf } from "./cache.ts";
 import { HttpError } from "./reply.ts";
-import { type HttpRequest, sourceOf } from "./route.ts";
+import { callerIpOf, type HttpRequest } from "./route.ts";
 import { isPrintable } from "./target.ts";
 import { readToken } from "./token.ts";
 
@@ -44,7 +44,7 @@ export function readParameters(request: HttpRequest, agent: AgentApi, scope: "di
     options: {
       consistency,
       cancel: request.cancel,
-      source: sourceOf(request),
+      source: callerIpOf(request),
       ...(datacenter === undefined ? {} : { datacenter }),
       ...(token === undefined ? {} : { token }),
     },
@@ -98,7 +98,7 @@ function readBlocking(request: HttpRequest): BlockingOptions | undefined {
   const parsed = parseUint64(index, 10);
   if ("error" in parsed) throw new HttpError(400, "Invalid index");
   const minIndex = Number(parsed.value);
-  return minIndex === 0 ? undefined : { minIndex, wait, cancel: request.cancel, source: sourceOf(request) };
+  return minIndex === 0 ? undefined : { minIndex, wait, cancel: request.cancel, source: callerIpOf(request) };
 }
 
 /** Returns milliseconds. A missing or negative wait is 0, which stands for the default. */
@@ -124,7 +124,7 @@ export function parseWriteOptions(request: HttpRequest, agent: AgentApi): WriteO
   const token = readToken(request);
   return {
     cancel: request.cancel,
-    source: sourceOf(request),
+    source: callerIpOf(request),
     ...(datacenter === undefined ? {} : { datacenter }),
     ...(token === undefined ? {} : { token }),
     ...(request.audit && { audit: request.audit }),

@@ -154,7 +154,7 @@ export const notRunningMessage = "The agent's HTTP API is not running";
 export const inProcessAddress: Address = { host: "127.0.0.1", port: 0 };
 
 /** The caller's IP address. Undefined for a Unix socket, and for the agent's own requests. */
-export function sourceOf({ from }: { readonly from: Address }): string | undefined {
+export function callerIpOf({ from }: { readonly from: Address }): string | undefined {
   return from === inProcessAddress || from.host === "" ? undefined : from.host;
 }
 

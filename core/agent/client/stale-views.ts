@@ -88,6 +88,7 @@ interface TokenState {
   /** Undefined until a server has confirmed the token, and after one has refused to. */
   confirmedAt: Millis | undefined;
   isFetching: boolean;
+  /** True once any lookup has failed. It matters only while `grants` is undefined. */
   hasFailedLookup: boolean;
 }
 

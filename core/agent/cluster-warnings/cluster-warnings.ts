@@ -58,6 +58,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
   readonly #reports = new ReportTable();
   /** When this agent learned of another live member, after it had been alone. */
   #joinedAt: Millis | undefined;
+  /** Set when a member fails, so that `tick` scans the members only after a failure. */
   #hasLostMember = false;
 
   constructor(options: ClusterWarningsOptions) {

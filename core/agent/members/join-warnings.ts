@@ -34,8 +34,10 @@ export function lanJoinProblems({ errors, discovered, isOutage, hasPeers }: Join
   const failures = errors.flatMap(splitFailures);
   for (const [text, type] of typesByText) {
     const cause = failures.find((failure) => failure.includes(text));
-    // An agent that is in its cluster has the right key and datacenter. The address is at fault.
-    if (cause !== undefined && (!hasPeers || type === nodeIdConflict)) return [{ type, cause }];
+    // An agent that has joined its cluster has the right gossip key and datacenter. Such an error
+    // then means that a join address belongs to another cluster.
+    const isOwnMistake = !hasPeers || type === nodeIdConflict;
+    if (cause !== undefined && isOwnMistake) return [{ type, cause }];
   }
   if (failures.length === 0 || isOutage) return [];
 

@@ -259,7 +259,10 @@ export class ConfiguredJoins {
   readonly discoveries: AddressDiscovery;
   readonly #options: ConfiguredJoinsOptions;
   readonly #joins: Readonly<Record<PoolKind, RetryJoin[]>> = { lan: [], wan: [] };
-  /** Join errors that did not keep this agent from its servers do not explain their later loss. */
+  /**
+   * True if the agent has reached its servers while the current join errors lasted. If it loses the
+   * servers later, those errors are not the cause.
+   */
   #hadPeersDespiteErrors = false;
 
   constructor(options: ConfiguredJoinsOptions) {
@@ -293,8 +296,11 @@ export class ConfiguredJoins {
     const discovered = this.discoveries.latest.filter(({ pool }) => pool === "lan");
     const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
     const errors = errorsOf("lan");
-    // This runs once a second, and `hasPeers` goes through all members.
-    this.#hadPeersDespiteErrors = errors.length > 0 && (this.#hadPeersDespiteErrors || hasPeers("lan", this.#options));
+
+    // This runs once a second, so `hasPeers`, which scans all members, is called only if needed.
+    if (errors.length === 0) this.#hadPeersDespiteErrors = false;
+    else this.#hadPeersDespiteErrors ||= hasPeers("lan", this.#options);
+
     const lan = lanJoinProblems({ errors, discovered, isOutage, hasPeers: this.#hadPeersDespiteErrors });
     return [...lan, ...wanJoinProblems(errorsOf("wan"))];
   }

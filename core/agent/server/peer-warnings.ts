@@ -121,7 +121,9 @@ export class PeerWarnings {
     for (const { id, name, offersTls } of alive) {
       const failure = peers.failureOf(id);
       // Behind a firewall, the first attempt to connect fails only after a long timeout.
-      if (failure === undefined && (!isCutOff || peers.isConnected(id))) continue;
+      const isStillConnecting = isCutOff && !peers.isConnected(id);
+      if (failure === undefined && !isStillConnecting) continue;
+
       const cause = this.#describeFailure(id);
       const tlsFailure = failure && tlsWarningFor(failure.error, { usesTls: tls.isUsedOutgoing, serverOffersTls: offersTls });
       const type = tlsFailure ?? (isCutOff ? majorityUnreachable : peerUnreachable);
@@ -138,7 +140,11 @@ export class PeerWarnings {
   #isCutOff(): boolean {
     const { raft, peers } = this.#options;
     if (raft.leader() !== undefined) return false;
-    return this.#hasMajority((id) => this.#isAlive(id)) && !this.#hasMajority((id) => peers.isConnected(id));
+    return this.#isMajorityAlive() && !this.#hasMajority((id) => peers.isConnected(id));
+  }
+
+  #isMajorityAlive(): boolean {
+    return this.#hasMajority((id) => this.#isAlive(id));
   }
 
   /** Whether this server and the others for which `holds` is true are a majority of the voters. */
@@ -175,7 +181,7 @@ export class PeerWarnings {
     }
 
     const refusal = raft.voteRejectReason;
-    const type = this.#hasMajority((id) => this.#isAlive(id)) ? noLeaderDespiteMajority : noLeader;
+    const type = this.#isMajorityAlive() ? noLeaderDespiteMajority : noLeader;
     const leaderless = { type, cause: this.#describeVoters() };
     return refusal === undefined ? [leaderless] : [{ type: voteRefused, cause: refusal }, leaderless];
   }

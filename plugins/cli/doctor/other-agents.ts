@@ -44,7 +44,7 @@ function reportGroup(report: Report, group: GroupedWarning): void {
   report[group.isCritical ? "critical" : "warning"](sanitizeText(code), sentences.join(" "), fix);
 }
 
-/** This is no finding, because it follows every restart of a server and ends by itself. */
+/** Lists the nodes as not checked. A finding would make `doctor` fail after each server restart. */
 export function reportPending(report: Report, nodes: readonly string[]): void {
   if (nodes.length === 0) return;
   report.unchecked.push(
