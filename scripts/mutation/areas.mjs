@@ -72,6 +72,33 @@ export const areas = {
       "core/endpoints/acl-resolve",
     ],
   },
+  leader: {
+    sources: [
+      "core/agent/leader",
+      "plugins/acl/leader",
+      ...["ca/leader", "ca/root-expiry", "config-entries", "table-copy"].map((name) => `plugins/connect/${name}.ts`),
+      ...["last-success", "schedule"].map((name) => `plugins/snapshot-schedule/${name}.ts`),
+      "plugins/kubernetes-sync/sync.ts",
+    ],
+    tests: [
+      "core/agent/leader/",
+      ...["intentions", "routing"].map((name) => `core/agent/acl/${name}`),
+      ...["leader", "replication", "server-token-reaper"].map((name) => `plugins/acl/${name}`),
+      ...["ca-leader", "config-entries", "replication"].map((name) => `plugins/connect/${name}`),
+      ...["overdue", "schedule"].map((name) => `plugins/snapshot-schedule/${name}`),
+      "plugins/kubernetes-sync/sync",
+    ],
+  },
+  "plugin-host": {
+    sources: [
+      "core/plugin",
+      "core/config/plugins.ts",
+      "adapters/plugin",
+      "adapters/compose/loading",
+      ...["plugin-commands", "required-plugins", "user-plugins", "validate-plugins"].map((name) => `adapters/compose/${name}.ts`),
+    ],
+    tests: ["core/plugin/", "adapters/plugin/", "adapters/compose/plugin-"],
+  },
   edge: {
     sources: ["adapters/edge"],
     tests: ["adapters/edge/"],

@@ -19,7 +19,7 @@ export interface Surroundings {
   readonly announceLeader?: () => void;
 }
 
-const settings: AgentConfig["autopilot"] = {
+export const autopilotSettings: AgentConfig["autopilot"] = {
   cleanupDeadServers: true,
   lastContactThreshold: 200,
   maxTrailingLogs: 250,
@@ -41,7 +41,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
     catalog,
     logger: silent,
     config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: false } },
-    currentConfig: () => ({ autopilot: settings, retention: defaultRetention }),
+    currentConfig: () => ({ autopilot: autopilotSettings, retention: defaultRetention }),
     raft: { write, lastTerm: 1 },
     members: { members, lan: undefined, announceLeader, announceRestore: () => {} },
     identities: { memberRejectReason: () => undefined, isServer: () => true },

@@ -9,21 +9,34 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
-function leaderIn(datacenter: string, initialManagement = "", catalog = new Catalog()) {
+function leaderIn(datacenter: string, initialManagement = "", catalog = new Catalog(), isEnabled = true) {
   const clock = new VirtualClock();
+  const disk = { isFailing: false, attempts: 0 };
+  const replicationCalls: string[] = [];
+  const replication = { start: () => void replicationCalls.push("start"), stop: () => void replicationCalls.push("stop") };
   const write = async (command: Command) => {
+    disk.attempts++;
+    if (disk.isFailing) throw new Error("timeout");
     const result = catalog.apply(catalog.lastIndex + 1, command);
     catalog.watches.flush();
     return result;
   };
-  const config = { datacenter, acl: { isEnabled: true, primaryDatacenter: "dc1", initialManagement } as AclConfig };
-  const routine = new AclLeaderRoutine({ catalog, clock, config, crypto: createCrypto(), raft: { write }, logger: silent });
+  const config = { datacenter, acl: { isEnabled, primaryDatacenter: "dc1", initialManagement } as AclConfig };
+  const routine = new AclLeaderRoutine({
+    catalog,
+    clock,
+    config,
+    crypto: createCrypto(),
+    raft: { write },
+    logger: silent,
+    replication,
+  });
   const secrets = () =>
     catalog
       .evaluate<"aclTokens">({ kind: "aclTokens" })
       .result.map(({ secret }) => secret)
       .sort();
-  return { catalog, clock, routine, write, secrets };
+  return { catalog, clock, routine, write, secrets, disk, replicationCalls };
 }
 
 describe("a leader with ACLs", () => {
@@ -62,6 +75,70 @@ describe("a leader with ACLs", () => {
     await write(putToken("b", { expires: clock.wall() }));
     await clock.advance(100_000);
     assert.equal(secrets().length, 2);
+  });
+
+  it("the initial management token uses up the ACL bootstrap, and none is created without a secret", async () => {
+    for (const [secret, expected] of [
+      ["", ["anonymous"]],
+      ["root", ["anonymous", "root"]],
+    ] as const) {
+      const { catalog, routine, secrets } = leaderIn("dc1", secret);
+      await routine.initialize();
+      const isBootstrapped = catalog.evaluate({ kind: "aclResetIndex" }).result !== 0;
+      assert.deepEqual([secrets(), isBootstrapped], [expected, secret !== ""]);
+    }
+  });
+
+  it("a new leader proposes no built-in record that exists, and fails if it cannot write one", async () => {
+    const { routine, disk } = leaderIn("dc1", "root");
+    disk.isFailing = true;
+    await assert.rejects(routine.initialize(), /timeout/);
+    disk.isFailing = false;
+    await routine.initialize();
+    disk.attempts = 0;
+    await routine.initialize();
+    assert.equal(disk.attempts, 0);
+  });
+
+  it("without ACLs, the leader writes, deletes and replicates no ACL records", async () => {
+    const { clock, routine, write, secrets, replicationCalls } = leaderIn("dc1", "root", new Catalog(), false);
+    await write(putToken("a", { expires: clock.wall() }));
+    await routine.initialize();
+    routine.start();
+    await clock.advance(100_000);
+    assert.deepEqual([secrets(), replicationCalls], [["secret-a"], []]);
+  });
+
+  it("a new leader deletes tokens that expired earlier, and retries a failed deletion each second", async () => {
+    const { clock, routine, write, secrets, disk } = leaderIn("dc1");
+    await write(putToken("a", { expires: clock.wall() - 1 }));
+    Object.assign(disk, { isFailing: true, attempts: 0 });
+    routine.start();
+    await clock.advance(3000);
+    assert.equal(disk.attempts, 3);
+    disk.isFailing = false;
+    await clock.advance(1000);
+    assert.deepEqual(secrets(), []);
+  });
+
+  it("the leader deletes a token within a minute after a step of the wall clock has expired it", async () => {
+    const { clock, routine, write, secrets } = leaderIn("dc1");
+    routine.start();
+    for (const id of ["a", "b"]) await write(putToken(id, { expires: clock.wall() + 3_600_000 }));
+    assert.equal(clock.pending, 1);
+    clock.wallOffset = 3_600_000;
+    await clock.advance(60_000);
+    assert.deepEqual(secrets(), []);
+  });
+
+  it("AclLeaderRoutine runs replication and deletes expired tokens in each of its terms", async () => {
+    const { clock, routine, write, secrets, replicationCalls } = leaderIn("dc1");
+    await write(putToken("a", { expires: clock.wall() }));
+    routine.start();
+    routine.stop();
+    routine.start();
+    await clock.advance(1000);
+    assert.deepEqual([secrets(), replicationCalls], [[], ["start", "stop", "start"]]);
   });
 
   it("deleting an auth method in a secondary datacenter keeps its replicated global tokens", async () => {

@@ -1,5 +1,6 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { anonymousToken } from "../../../core/acl/acl.ts";
+import { hashSecret } from "../../../core/agent/internal.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type AclCommand, type AclRecordQueryKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
@@ -9,7 +10,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const apply = (catalog: Catalog, command: AclCommand) => catalog.apply(catalog.lastIndex + 1, command);
-const end = (table: "tokens" | "policies", id: string): AclCommand => ({ kind: "aclDelete", table, id });
+const end = (table: "tokens" | "roles" | "policies", id: string): AclCommand => ({ kind: "aclDelete", table, id });
 
 function read(catalog: Catalog, query: QueryOf<"aclTokens">) {
   const { index, result } = catalog.evaluate<"aclTokens">(query);
@@ -22,6 +23,7 @@ class Primary {
   readonly waiting: (() => void)[] = [];
   isDown = false;
   hidesSecrets = false;
+  readonly batchSizes: number[] = [];
 
   async read(query: QueryOf<"aclTokens">) {
     if (this.isDown) throw new Error("No path to datacenter");
@@ -35,6 +37,7 @@ class Primary {
     const records = Object.values(args)
       .flat()
       .map((id) => this.catalog.evaluate<AclRecordQueryKind>(aclRecordQuery(table, id)).result);
+    this.batchSizes.push(records.length);
     return records.map((record) => (table === "tokens" && this.hidesSecrets ? { ...record, secret: "<hidden>" } : record));
   }
   wake(): void {
@@ -42,20 +45,23 @@ class Primary {
   }
 }
 
-function twoDatacenters(replicatesTokens = true) {
+function twoDatacenters(replicatesTokens = true, { datacenter = "dc2", isEnabled = true } = {}) {
   const primary = new Primary();
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const written: string[] = [];
+  /** The IDs of the records that the secondary's catalog rejects. */
+  const rejected = new Set<string>();
   const write = async (command: AclCommand) => {
     written.push("id" in command ? `-${command.id}` : `+${("record" in command ? command.record : command.token).id}`);
+    if ("record" in command && rejected.has(command.record.id)) return { kind: "rejected", message: "invalid" };
     return apply(catalog, command);
   };
   const replicator = new AclReplicator({
     catalog,
     clock,
     crypto: createCrypto(),
-    config: { datacenter: "dc2", acl: { isEnabled: true, primaryDatacenter: "dc1", replicatesTokens } },
+    config: { datacenter, acl: { isEnabled, primaryDatacenter: "dc1", replicatesTokens } },
     store: { read: async (query: QueryOf<"aclTokens">) => read(catalog, query) },
     raft: { write },
     datacenters: { store: () => primary },
@@ -80,7 +86,7 @@ function twoDatacenters(replicatesTokens = true) {
   };
   const tokens = () =>
     read(catalog, { kind: "aclTokens" }).result.map(({ id, secret, description }) => `${id} ${secret} ${description}`.trim());
-  return { primary, catalog, clock, replicator, change, tokens };
+  return { primary, catalog, clock, replicator, change, tokens, rejected };
 }
 
 describe("ACL replication", () => {
@@ -100,6 +106,57 @@ describe("ACL replication", () => {
       "-u +q +r -p",
     );
     assert.equal(primary.waiting.length, 3);
+  });
+
+  it("the status of ACL replication has the source and the primary's index of each table", async () => {
+    const { change, replicator } = twoDatacenters();
+    assert.deepEqual(replicator.status()?.indexes, { policies: 0, roles: 0, tokens: 0 });
+    await change(putPolicy("p"), putRole("r"), putToken("t"));
+    const status = replicator.status();
+    const indexes = { policies: 1, roles: 2, tokens: 3 };
+    assert.deepEqual(status, { ...status, indexes, source: "dc1", includesTokens: true, isRunning: true });
+  });
+
+  for (const [subject, config] of [
+    ["the primary datacenter", { datacenter: "dc1" }],
+    ["a datacenter without ACLs", { isEnabled: false }],
+  ] as const)
+    it(`${subject} replicates no ACLs and has no replication status`, async () => {
+      const { change, replicator } = twoDatacenters(true, config);
+      assert.deepEqual([await change(putPolicy("p")), replicator.status()], ["", undefined]);
+    });
+
+  it("ACL replication updates a record in place, and deletes a role before its policy", async () => {
+    const { change } = twoDatacenters();
+    await change(putPolicy("p"), putRole("r"), putToken("t"));
+    assert.equal(await change(putPolicy("p", { description: "new" }), putToken("t", { description: "new" })), "+p +t");
+    assert.equal(await change(end("policies", "p"), end("roles", "r")), "-r -p");
+  });
+
+  it("ACL replication stores no token and deletes no policy while a policy cannot be stored", async () => {
+    const { change, rejected, replicator } = twoDatacenters();
+    await change(putPolicy("old"), putToken("revoked"));
+    rejected.add("deny");
+    const written = await change(putPolicy("deny"), putToken("t"), end("policies", "old"), end("tokens", "revoked"));
+    assert.match(written, /^-revoked( \+deny)+$/);
+    assert.match(replicator.status()?.lastErrorMessage ?? "", /invalid/);
+    rejected.clear();
+    assert.equal(await change(), "+deny +t -old");
+  });
+
+  it("ACL replication fetches only changed policies, 32 at a time", async () => {
+    const { change, primary } = twoDatacenters();
+    await change(...Array.from({ length: 64 }, (_, number) => putPolicy(`p${number}`)));
+    await change(putPolicy("new"));
+    assert.deepEqual(primary.batchSizes, [32, 32, 1]);
+  });
+
+  it("a replicated token can be found by the hash of its secret, and only the anonymous one ends the bootstrap", async () => {
+    const { change, catalog } = twoDatacenters();
+    await change(putToken("t"));
+    const [token] = read(catalog, { kind: "aclTokens" }).result;
+    assert.equal(token?.secretHash, hashSecret(createCrypto(), "secret-t"));
+    assert.equal(catalog.evaluate({ kind: "aclResetIndex" }).result, 0);
   });
 
   it("ACL replication copies no tokens when token replication is off", async () => {

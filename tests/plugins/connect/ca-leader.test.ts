@@ -30,10 +30,10 @@ class Leader {
   readonly #ca: Ca;
   #wake: (() => void) | undefined;
 
-  constructor(clock: VirtualClock, primary?: Leader) {
+  constructor(clock: VirtualClock, primary?: Leader, settings: object = {}) {
     const { catalog, acl } = this;
     const connect = { isEnabled: true, caConfig: lifetimes };
-    const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {} };
+    const config = { datacenter: primary ? "dc2" : "dc1", acl, connect, autoEncrypt: {}, ...settings };
     const write = async (command: Command) => {
       if (this.writeFailure) throw this.writeFailure;
       const result = catalog.apply(catalog.lastIndex + 1, command);
@@ -69,14 +69,17 @@ class Leader {
   call({ args }: { args: { CSR: string } }): Promise<string> {
     return this.#ca.signIntermediate(args.CSR, new CancelSource());
   }
+  /** Resolves when the secondary datacenter has ended a round, and waits for a change. */
+  idle() {
+    return waitFor(async () => this.#wake, Boolean);
+  }
   /** Lets time pass, and the secondary datacenter make one whole round. */
   async round(clock: VirtualClock, time: number): Promise<void> {
-    const idle = () => waitFor(async () => this.#wake, Boolean);
-    const wake = await idle();
+    const wake = await this.idle();
     this.#wake = undefined;
     await clock.advance(time);
     wake?.();
-    await idle();
+    await this.idle();
   }
   async rotate(): Promise<void> {
     const config = { ...lifetimes, PrivateKey: (await certificates.createKeys()).privateKey };
@@ -116,11 +119,110 @@ describe("warnings about the CA", () => {
       assert.deepEqual(await warningsWithDaysLeft(0), ["mesh-root-expired"]);
       if (end === "a rotation") await leader.rotate();
       else monitor.stop();
-      assert.deepEqual(warnings.names, []);
+      assert.deepEqual([warnings.names, clock.pending], [[], end === "a rotation" ? 1 : 0]);
     });
+
+  it("a server warns of an expiring root only while it leads, and until the root is rotated", async () => {
+    const clock = new VirtualClock();
+    const leader = new Leader(clock);
+    const { catalog, warnings } = leader;
+    const monitor = new RootExpiryMonitor({ catalog, clock, warnings });
+    await leader.provider.prepare();
+    assert.equal(clock.pending, 0);
+    clock.wallOffset = leader.record.root.notAfter - 30 * 24 * hour - clock.wall();
+    monitor.start();
+    assert.deepEqual(warnings.names, ["mesh-root-expiring"]);
+    monitor.stop();
+    assert.deepEqual(warnings.names, []);
+    monitor.start();
+    await leader.rotate();
+    assert.deepEqual(warnings.names, []);
+  });
 });
 
 describe("CaLeaderRoutine", () => {
+  const allowTls = { autoEncrypt: { allowTls: true } };
+  for (const [subject, settings, expected] of [
+    ["creates the CA at once with auto_encrypt.allow_tls", allowTls, 1],
+    ["creates no CA without auto_encrypt.allow_tls", {}, 0],
+    ["creates no CA in a snapshot copy", { ...allowTls, snapshotCopy: true }, 0],
+    ["creates no CA without the service mesh", { ...allowTls, connect: { isEnabled: false } }, 0],
+  ] as const)
+    it(`a new leader ${subject}`, () => {
+      const { provider, routine } = new Leader(new VirtualClock(), undefined, settings);
+      let calls = 0;
+      provider.prepareSoon = () => void calls++;
+      routine.start();
+      assert.equal(calls, expected);
+    });
+
+  it("only the leader prunes old roots, and it retries a failed write after an hour", async () => {
+    const clock = new VirtualClock();
+    const leader = new Leader(clock);
+    await leader.provider.prepare();
+    await leader.rotate();
+    assert.equal(clock.pending, 0);
+    leader.routine.start();
+    leader.routine.stop();
+    await leader.rotate();
+    assert.equal(clock.pending, 0);
+
+    await clock.advance(3 * hour);
+    leader.writeFailure = new Error("timeout");
+    leader.routine.start();
+    await clock.advance(0);
+    leader.writeFailure = undefined;
+    assert.equal(leader.record.retired.length, 2);
+    await clock.advance(hour);
+    assert.equal(leader.record.retired.length, 0);
+  });
+
+  const faults: Record<
+    string,
+    (primary: Leader, sign: Leader["call"], request: Parameters<Leader["call"]>[0]) => Promise<string>
+  > = {
+    "has sent no CA certificate for our key": async (primary) => primary.record.root.cert,
+    async "has changed its root meanwhile"(primary, sign, request) {
+      const cert = await sign(request);
+      await primary.rotate();
+      return cert;
+    },
+  };
+  for (const [message, fault] of Object.entries(faults))
+    it(`a secondary CA stores no intermediate if the primary ${message}`, async () => {
+      const clock = new VirtualClock();
+      const primary = new Leader(clock);
+      const secondary = new Leader(clock, primary);
+      await primary.provider.prepare();
+      const sign = primary.call.bind(primary);
+      primary.call = (request) => fault(primary, sign, request);
+      secondary.routine.start();
+      await waitFor(async () => secondary.warnings.causes !== "" || secondary.catalog.ca !== undefined, Boolean);
+      assert.deepEqual([secondary.warnings.causes.endsWith(message), secondary.catalog.ca], [true, undefined]);
+    });
+
+  it("a secondary CA warns while the primary has no root, and stops warning as a follower", async () => {
+    const clock = new VirtualClock();
+    const secondary = new Leader(clock, new Leader(clock));
+    secondary.routine.start();
+    await clock.advance(0);
+    assert.match(secondary.warnings.causes, /^CA root replication fails: .* no active root yet/);
+    secondary.routine.stop();
+    assert.deepEqual([secondary.warnings.names, clock.pending], [[], 0]);
+  });
+
+  it("a secondary's former leader does not store the intermediate that it was waiting for", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await primary.provider.prepare();
+    const sign = primary.call.bind(primary);
+    primary.call = (request) => sign(request).finally(() => secondary.routine.stop());
+    secondary.routine.start();
+    await primary.idle();
+    assert.equal(secondary.catalog.ca, undefined);
+  });
+
   it("CaLeaderRoutine is idle until the CA is first used and prunes an old root after twice LeafCertTTL", async () => {
     const clock = new VirtualClock();
     const leader = new Leader(clock);

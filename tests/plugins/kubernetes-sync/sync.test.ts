@@ -1,5 +1,4 @@
 /** The leader's loop with a real catalog, in virtual time. A write takes 100 ms. */
-import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
 import type { ServerContext } from "../../../core/agent/extension.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
@@ -9,7 +8,7 @@ import { parseSettings } from "../../../plugins/kubernetes-sync/settings.ts";
 import { Sync } from "../../../plugins/kubernetes-sync/sync.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
-import { registration, serviceFields } from "../../support/registration.ts";
+import { checkFields, registration, serviceFields } from "../../support/registration.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { service, slice } from "./objects.ts";
 
@@ -22,7 +21,15 @@ function setUp() {
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const warnings = new RaisedWarnings();
   let cancel = new CancelSource();
-  const writeAsLeader = (command: Command) => pause(clock, 100, cancel).then(() => apply(command));
+  const log = { isFailing: false, commands: [] as Command[] };
+  async function writeAsLeader(command: Command) {
+    log.commands.push(command);
+    await pause(clock, 100, cancel);
+    if (log.isFailing) throw new Error("the commit timed out");
+    return apply(command);
+  }
+  const gauges = new Map<string, number>();
+  const gauge = (name: string) => ({ set: (value: number) => gauges.set(name, value), remove: () => gauges.delete(name) });
   const server = { catalogReader: catalog, store: { writeAsLeader, now: () => clock.wall() } } as unknown as ServerContext;
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) } as unknown as InformerContext["logger"];
   async function lead(block: object = {}, { isApiAway = false } = {}): Promise<void> {
@@ -33,10 +40,11 @@ function setUp() {
       watch: (_version, visit) => new Promise(() => watchers.set(resource, visit)),
     });
     const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
-    const runtime = { clock, metrics: createMetrics(clock) } as unknown as Runtime;
+    const runtime = { clock, metrics: { gauge } } as unknown as Runtime;
     void new Sync({ settings, server, runtime, logger, warnings, cancel, datacenter: "dc1", openClient }).run();
     await clock.advance(0);
     await clock.advance(1000);
+    logged.length = 0;
   }
   const send = (object: object, isDeleted = false) =>
     watchers.get("spec" in object ? "services" : "endpointslices")!(object as Json, isDeleted);
@@ -51,7 +59,21 @@ function setUp() {
     await clock.advance(0);
     await clock.advance(time);
   }
-  return { catalog, clock, logged, warnings, apply, lead, send, deploy, addressesOf, pass };
+  return {
+    catalog,
+    clock,
+    logged,
+    warnings,
+    apply,
+    lead,
+    send,
+    deploy,
+    addressesOf,
+    pass,
+    log,
+    gauges,
+    resign: () => cancel.abort(),
+  };
 }
 
 const manyAddresses = (length: number) => Array.from({ length }, (_, at) => `10.1.${at >> 8}.${at & 255}`);
@@ -173,4 +195,128 @@ describe("the loop of the Kubernetes sync", () => {
       ports.map((port) => ({ ...port, isDefault: port.name === "dns" })),
     );
   });
+});
+
+describe("the writes of the Kubernetes sync", () => {
+  it("the sync adds new instances before it removes old ones, and writes nothing for an unchanged Service", async () => {
+    const { lead, deploy, addressesOf, pass, log, logged } = setUp();
+    await lead();
+    deploy("shop/web", ["10.0.0.1"]);
+    await pass(1000);
+    deploy("shop/web", ["10.0.0.2"]);
+    await pass(100);
+    assert.deepEqual(addressesOf("web-shop"), ["10.0.0.1", "10.0.0.2"]);
+    await pass(100);
+    assert.deepEqual(addressesOf("web-shop"), ["10.0.0.2"]);
+    log.commands.length = 0;
+    await pass(30_000);
+    assert.deepEqual([log.commands, logged], [[], []]);
+  });
+
+  it("the sync restores an instance that was deregistered by hand at its next resync", async () => {
+    const { lead, deploy, apply, addressesOf, pass } = setUp();
+    await lead({ node_name: "k8s" });
+    deploy("shop/web", ["10.0.0.1"]);
+    await pass(1000);
+    apply({ kind: "deregister", node: "k8s", serviceId: undefined, checkId: undefined, now: 0 });
+    await pass(7900);
+    assert.deepEqual(addressesOf("web-shop"), []);
+    await pass(500);
+    assert.deepEqual(addressesOf("web-shop"), ["10.0.0.1"]);
+  });
+
+  it("a new leader removes the instances of deleted Services, but no other service of its node", async () => {
+    const { lead, deploy, apply, addressesOf, pass } = setUp();
+    await lead({ node_name: "k8s" });
+    deploy("shop/web", ["10.0.0.1"]);
+    await pass(1000);
+    apply(registration("k8s", { skipNodeUpdate: true, service: serviceFields("manual", { address: "10.0.0.9" }) }));
+    await lead({ node_name: "k8s" });
+    assert.deepEqual([addressesOf("web-shop"), addressesOf("manual")], [[], ["10.0.0.9"]]);
+  });
+
+  it("the sync moves instances to a new name, and keeps them up to date under an invalid one", async () => {
+    const { lead, deploy, addressesOf, pass } = setUp();
+    await lead();
+    deploy("shop/web", ["10.0.0.1"]);
+    await pass(1000);
+    deploy("shop/web", ["10.0.0.1"], { name: "front-shop" });
+    await pass(1000);
+    assert.deepEqual([addressesOf("web-shop"), addressesOf("front-shop")], [[], ["10.0.0.1"]]);
+    deploy("shop/web", ["10.0.0.2"], { name: "consul" });
+    await pass(1000);
+    assert.deepEqual([addressesOf("front-shop"), addressesOf("consul")], [["10.0.0.2"], []]);
+  });
+
+  for (const [subject, isFirst, status, block, expected] of [
+    ["keeps its Pods beside a later registration that is critical", true, "critical", {}, ["10.0.0.1", "10.0.0.9"]],
+    ["yields to a later registration that can serve", true, "warning", {}, ["10.0.0.9"]],
+    ["does not take the name of an earlier registration that is critical", false, "critical", {}, ["10.0.0.9"]],
+    ["shares a name of shared_services", false, "passing", { shared_services: ["shop/web"] }, ["10.0.0.1", "10.0.0.9"]],
+  ] as const)
+    it(`the sync ${subject}`, async () => {
+      const { lead, deploy, apply, addressesOf, pass } = setUp();
+      const name = "shared_services" in block ? "web" : "web-shop";
+      await lead(block);
+      if (isFirst) deploy("shop/web", ["10.0.0.1"]);
+      await pass(1000);
+      const checks = [checkFields("one"), checkFields("two", { status })];
+      apply(registration("vm", { service: serviceFields(name, { address: "10.0.0.9" }), checks }));
+      deploy("shop/web", ["10.0.0.1"]);
+      for (const time of [1000, 20_000]) {
+        await pass(time);
+        assert.deepEqual(addressesOf(name).sort(), expected);
+      }
+    });
+
+  it("the gauges and the warning count the Services whose writes fail, until a resync succeeds", async () => {
+    const { lead, deploy, pass, log, logged, warnings, gauges } = setUp();
+    await lead();
+    log.isFailing = true;
+    for (const name of ["a", "b"]) deploy(`shop/${name}`, ["10.0.0.1"]);
+    await pass(15_000);
+    assert.deepEqual([warnings.causes, logged.length], ["Cannot sync shop/a (and 1 more): the commit timed out", 2]);
+    assert.deepEqual(Object.fromEntries(gauges), { "kubernetes_sync.healthy": 1, "kubernetes_sync.failing_services": 2 });
+    log.isFailing = false;
+    await pass(10_000);
+    assert.deepEqual([warnings.names, gauges.get("kubernetes_sync.failing_services")], [[], 0]);
+  });
+
+  for (const fault of ["the API server is away", "its node cannot be written"])
+    it(`kubernetes_sync.healthy is 0 while ${fault}, and a former leader has no gauge or warning`, async () => {
+      const { lead, pass, log, gauges, warnings, resign } = setUp();
+      log.isFailing = fault === "its node cannot be written";
+      await lead({}, { isApiAway: !log.isFailing });
+      await pass(5000);
+      assert.equal(gauges.get("kubernetes_sync.healthy"), 0);
+      resign();
+      await pass(0);
+      assert.deepEqual([gauges.size, warnings.names], [0, []]);
+    });
+
+  it("the sync writes 64 instances in a transaction, and a former leader starts no further one", async () => {
+    const { lead, deploy, addressesOf, pass, log, logged, resign } = setUp();
+    await lead();
+    log.commands.length = 0;
+    deploy("shop/web", manyAddresses(200));
+    await pass(150);
+    assert.equal(addressesOf("web-shop").length, 64);
+    resign();
+    await pass(20_000);
+    assert.deepEqual([log.commands.length, logged], [2, []]);
+  });
+
+  for (const [subject, objects, reason] of [
+    ["of the type ExternalName", [service("shop/web", {}, { type: "ExternalName" })], /has no Pods/],
+    ["whose endpoints lack its port", [service("shop/web"), slice("shop/web", ["10.0.0.1"], { ports: [] })], /have no port/],
+    ["of host names", [service("shop/web"), { ...slice("shop/web", ["db.example"]), addressType: "FQDN" }], /host names/],
+    ["without endpoints", [service("shop/web"), slice("shop/web", [])], /^$/],
+  ] as const)
+    it(`the log of the sync matches ${reason} for a Service ${subject}`, async () => {
+      const { lead, send, pass, logged } = setUp();
+      await lead();
+      for (const object of objects) send(object);
+      await pass(1000);
+      assert.match(logged.join(), reason);
+    });
 });

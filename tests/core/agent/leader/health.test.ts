@@ -16,13 +16,13 @@ import {
   encodeClusterHealth,
 } from "../../../../core/endpoints/autopilot.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
 import { fromHex, toHex } from "../../../../core/types/bytes.ts";
 import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { silent } from "../../../support/raft-driver.ts";
+import { recordedMetrics } from "../../../support/recorded-telemetry.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const settings: AutopilotSettings = {
@@ -105,6 +105,7 @@ describe("computeClusterHealth", () => {
     ["never had contact with the leader", withStats("c", { ...well, lastContact: Number.POSITIVE_INFINITY })],
     ["is in another term", withStats("c", { ...well, lastTerm: 2 })],
     ["exceeds max_trailing_logs", withStats("c", { ...well, lastIndex: 749 })],
+    ["cannot write to its disk", withStats("c", { ...well, writeFailure: "disk full" as never })],
     ["does not respond", withStats("c", undefined)],
     ["failed", { members: [memberOf("a", "alive"), memberOf("b", "alive"), memberOf("c", "failed")] }],
     ["is not known to gossip", { members: [memberOf("a", "alive"), memberOf("b", "alive")] }],
@@ -118,6 +119,24 @@ describe("computeClusterHealth", () => {
     const servers = view().servers.map((server) => ({ ...server, voter: server.id !== "c" }));
     assert.equal(computeClusterHealth(view({ servers })).failureTolerance, 0);
     assert.equal(computeClusterHealth(view({ servers, ...withStats("c", undefined) })).healthy, false);
+  });
+
+  it("a server at the limits of last_contact_threshold and max_trailing_logs is healthy", () => {
+    assert.ok(computeClusterHealth(view(withStats("c", { ...well, lastContact: 200, lastIndex: 750 }))).healthy);
+  });
+
+  it("autopilot health shows nothing but the ID and address of a server that gossip does not know", () => {
+    const { servers } = computeClusterHealth(view({ members: [{ ...memberOf("a", "alive"), tags: { role: "node" } }] }));
+    const unknown = { name: "", status: "none", version: "", lastContact: -1e-6, lastTerm: 0, lastIndex: 0, healthy: false };
+    assert.deepEqual(servers?.[0], { ...unknown, id: "a", address: "a:8300", leader: true, voter: true, stableSince: undefined });
+  });
+
+  it("autopilot health shows that a server is a read replica, and the state of its disk", () => {
+    const reported = { writeFailure: "disk full", disk: { free: 1 } };
+    const replica = { ...memberOf("a", "alive"), tags: { role: "consul", dc: "dc1", id: "a", port: "8300", read_replica: "1" } };
+    const server = computeClusterHealth(view({ members: [replica], ...withStats("a", { ...well, ...(reported as object) }) }))
+      .servers?.[0];
+    assert.deepEqual(server, { ...server, ...reported, readReplica: true, version: "" });
   });
 
   it("autopilot health allows a heartbeat grace period on top of last_contact_threshold", () => {
@@ -138,11 +157,13 @@ describe("computeClusterHealth", () => {
 function watchOver(raftStats: (id: string) => Promise<RaftStats>): {
   readonly clock: VirtualClock;
   readonly watch: ClusterHealthMonitor;
+  readonly values: Record<string, number[]>;
 } {
+  const { metrics, values } = recordedMetrics();
   const clock = new VirtualClock();
   const { servers, members, lastIndex, lastTerm } = view();
   const watch = new ClusterHealthMonitor({
-    metrics: noMetrics,
+    metrics,
     clock,
     logger: silent,
     nodeId: "a",
@@ -153,7 +174,7 @@ function watchOver(raftStats: (id: string) => Promise<RaftStats>): {
     identities: { servers: () => members },
     calls: { raftStats: ({ id }) => raftStats(id) },
   });
-  return { clock, watch };
+  return { clock, watch, values };
 }
 
 describe("ClusterHealthMonitor", () => {
@@ -175,6 +196,46 @@ describe("ClusterHealthMonitor", () => {
     assert.equal(judged(), undefined);
     await clock.advance(10_000);
     assert.deepEqual([callCount, clock.pending], [6, 0]);
+  });
+
+  it("ClusterHealthMonitor sets its gauges, and allows two heartbeats on top of last_contact_threshold", async () => {
+    let lastContact = 400;
+    const { clock, watch, values } = watchOver(async () => ({ ...well, lastContact }));
+    const unknown = { healthy: false, failureTolerance: 0, servers: undefined };
+    assert.deepEqual(watch.current, unknown);
+    const start = clock.wall();
+    watch.start();
+    await settle();
+    await clock.advance(2000);
+    assert.equal(watch.current.servers?.[0]?.stableSince, start);
+    lastContact = 401;
+    await clock.advance(2000);
+    assert.deepEqual(values, { "autopilot.healthy": [1, 1, 0], "autopilot.failure_tolerance": [1, 1, 0] });
+    watch.stop();
+    assert.deepEqual([watch.current, clock.pending], [unknown, 0]);
+  });
+
+  it("ClusterHealthMonitor starts its polls 2s apart, although the servers respond slowly", async () => {
+    const { clock, watch, values } = watchOver(() => new Promise((resolve) => void clock.after(500, () => resolve(well))));
+    watch.start();
+    await clock.advance(4499);
+    assert.equal(values["autopilot.healthy"]?.length, 2);
+    await clock.advance(1);
+    assert.equal(values["autopilot.healthy"]?.length, 3);
+  });
+
+  it("without a leader no server is healthy, and only concurrent callers share a poll", async () => {
+    let callCount = 0;
+    const { watch } = watchOver(async () => ({ ...well, lastIndex: 1000 + callCount++ }));
+    const [first, second] = await Promise.all([watch.withoutLeader(), watch.withoutLeader()]);
+    assert.deepEqual(first.servers?.map(({ healthy, leader, lastIndex }) => [healthy, leader, lastIndex])[0], [
+      false,
+      false,
+      1000,
+    ]);
+    assert.deepEqual([second, callCount], [first, 3]);
+    await watch.withoutLeader();
+    assert.equal(callCount, 6);
   });
 
   it("ClusterHealthMonitor ignores responses that arrive after stop", async () => {

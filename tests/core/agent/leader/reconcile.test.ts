@@ -3,35 +3,43 @@ import { Reconciliation } from "../../../../core/agent/leader/reconcile.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
-import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import type { Pool } from "../../../../core/serf/pool.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
-import { silent } from "../../../support/raft-driver.ts";
+import { RaisedWarnings } from "../../../support/raised-warnings.ts";
+import { recordedLog, recordedMetrics } from "../../../support/recorded-telemetry.ts";
 import { registration, serviceFields, sessionFields } from "../../../support/registration.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 
-function world(lan?: Pool) {
+function world(lan?: Pool, hasAcls = true) {
   const clock = new VirtualClock();
+  const warnings = new RaisedWarnings();
+  const { logger, lines } = recordedLog("warn", "error");
+  const { metrics, values } = recordedMetrics();
+  /** Why the identity guard rejects updates, by member name. */
+  const rejections = new Map<string, string>();
   const catalog = new Catalog();
   const members: Member[] = [];
   /** How long the log takes to write an entry. */
-  const disk = { delay: 0 };
+  const disk = { delay: 0, failures: [] as (Error | CommandResult)[] };
   const initialRestore = { awaitsMembers: false };
   /** The names of the servers that have a connection to the leader. */
   const connected = new Set<string>();
   let index = 10;
   const write = async (command: Command): Promise<CommandResult> => {
     if (disk.delay > 0) await new Promise<void>((resolve) => void clock.after(disk.delay, resolve));
-    return catalog.apply(++index, command);
+    const failure = disk.failures.shift();
+    if (failure instanceof Error) throw failure;
+    return failure ?? catalog.apply(++index, command);
   };
   const reconciliation = new Reconciliation({
-    metrics: noMetrics,
+    metrics,
+    warnings,
     catalog,
     clock,
-    logger: silent,
-    config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: true } },
-    members: { members: () => [...members], lan },
-    identities: { memberRejectReason: () => undefined, isServer: ({ name }) => connected.has(name) },
+    logger,
+    config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: hasAcls } },
+    members: { members: (pool) => (pool === "lan" ? [...members] : []), lan },
+    identities: { memberRejectReason: ({ name }) => rejections.get(name), isServer: ({ name }) => connected.has(name) },
     initialRestore,
     raft: { write },
   });
@@ -49,7 +57,10 @@ function world(lan?: Pool) {
         const id = catalog.evaluate({ kind: "nodeServices", node }).result?.node.id ?? "";
         return `${node} ${status} ${id.slice(-1)}`;
       });
-  return { clock, catalog, reconciliation, members, disk, initialRestore, connected, write, health, establish };
+  const sessionNames = (): string[] => catalog.evaluate({ kind: "sessions" }).result.map(({ name }) => name);
+  const scripted = { clock, members, disk, initialRestore, connected, rejections };
+  const observed = { catalog, warnings, lines, values, health, sessionNames };
+  return { ...scripted, ...observed, reconciliation, write, establish };
 }
 
 const idEndingIn = (digit: number): string => `00000000-0000-0000-0000-00000000000${digit}`;
@@ -276,5 +287,376 @@ describe("member reconciliation with forged gossip", () => {
     connected.add("a");
     await clock.advance(1000);
     assert.deepEqual(servicesOf(catalog, "a"), ["consul"]);
+  });
+});
+
+function withTags(member: Member, tags: Member["tags"]): Member {
+  return { ...member, tags: { ...member.tags, ...tags } };
+}
+
+const agentMeta = { "consul-network-segment": "" };
+const healthSession = (number: number, name: string): Command => ({
+  kind: "sessionCreate",
+  session: sessionFields(number, { name, node: "a", nodeChecks: ["serfHealth"] }),
+  now: 0,
+});
+
+describe("the records that reconciliation writes", () => {
+  it("reconciliation writes a member's serfHealth check only when its status changes", async () => {
+    const { catalog, reconciliation, establish } = world();
+    await establish();
+    for (const [status, expected] of [
+      ["alive", "passing: Agent alive and reachable"],
+      ["failed", "critical: Agent not live or unreachable"],
+      ["leaving", "critical: Agent not live or unreachable"],
+    ] as const) {
+      await reconciliation.one(client("a", 1, { status }));
+      const { lastIndex } = catalog;
+      await reconciliation.one(client("a", 1, { status }));
+      const [check] = catalog.evaluate({ kind: "nodeChecks", node: "a" }).result;
+      assert.deepEqual([`${check?.status}: ${check?.output}`, catalog.lastIndex], [expected, lastIndex]);
+      assert.deepEqual([check?.name, check?.notes, check?.type], ["Serf Health Status", "", ""]);
+    }
+  });
+
+  for (const [event, status, reaped] of [
+    ["left", "left", false],
+    ["was reaped", "alive", true],
+  ] as const) {
+    it(`reconciliation deregisters a member that ${event}, but never the leader itself`, async () => {
+      const { reconciliation, members, health, establish } = world();
+      members.push(client("a", 1), client("s1", 2));
+      await establish();
+      for (const member of members) await reconciliation.one({ ...member, status }, reaped);
+      assert.deepEqual(health(), ["s1 passing 2"]);
+    });
+
+    it(`reconciliation keeps a node if a member whose name differs in case ${event}`, async () => {
+      const { reconciliation, members, health, establish } = world();
+      members.push(client("a", 1));
+      await establish();
+      await reconciliation.one(client("A", 1, { status }), reaped);
+      assert.deepEqual(health(), ["a passing 1"]);
+    });
+  }
+
+  for (const tags of [{ role: "nomad" }, { dc: "dc2" }])
+    it(`reconciliation ignores a member with the tag ${Object.entries(tags)}`, async () => {
+      const { members, health, establish } = world();
+      members.push(withTags(client("a", 1), tags));
+      await establish();
+      assert.deepEqual(health(), []);
+    });
+
+  it("reconciliation keeps the service consul of a server in line with its tags", async () => {
+    const { catalog, reconciliation, connected, write, establish } = world();
+    connected.add("a");
+    await establish();
+    let server = withTags(client("a", 1), { role: "consul" });
+    async function serviceWith(tags: Member["tags"]) {
+      server = withTags(server, tags);
+      await reconciliation.one(server);
+      return catalog.evaluate({ kind: "nodeServices", node: "a" }).result?.services.find(({ id }) => id === "consul");
+    }
+
+    const versions = {
+      raft_version: "",
+      version: "",
+      serf_protocol_current: "2",
+      serf_protocol_max: "5",
+      serf_protocol_min: "1",
+    };
+    const expected = serviceFields("consul", { port: 0, meta: { ...versions, non_voter: "false", read_replica: "false" } });
+    const first = await serviceWith({});
+    assert.deepEqual({ ...first, ...expected }, first);
+    await write(registration("a", { skipNodeUpdate: true, service: { ...expected, id: "other", port: 8300 } }));
+    assert.equal((await serviceWith({ port: "8300" }))?.port, 8300);
+    const upgraded = await serviceWith({ build: "1.21.0:abc", raft_vsn: "3" });
+    assert.deepEqual([upgraded?.meta?.["version"], upgraded?.meta?.["raft_version"]], ["1.21.0", "3"]);
+    assert.equal((await serviceWith({ read_replica: "1" }))?.meta?.["non_voter"], "true");
+
+    const { lastIndex } = catalog;
+    await serviceWith({});
+    assert.equal(catalog.lastIndex, lastIndex);
+  });
+
+  for (const [subject, hasAcls, isServer] of [
+    ["without ACLs", false, false],
+    ["of a confirmed server", true, true],
+  ] as const) {
+    it(`reconciliation moves a node ${subject} together with its services`, async () => {
+      const { catalog, reconciliation, connected, write, establish } = world(undefined, hasAcls);
+      if (isServer) connected.add("a");
+      await write(
+        registration("a", { id: idEndingIn(1), nodeMeta: agentMeta, address: "10.9.9.9", service: serviceFields("pg") }),
+      );
+      await establish();
+      await reconciliation.one(client("a", 1));
+      assert.equal(catalog.nodeNamed("a")?.address, "10.0.0.1");
+    });
+
+    it(`reconciliation registers a member ${subject} although another one claims its ID`, async () => {
+      const { reconciliation, connected, members, health, establish } = world(undefined, hasAcls);
+      if (isServer) connected.add("a");
+      await establish();
+      members.push(client("a", 1), client("b", 1));
+      await reconciliation.one(client("a", 1));
+      assert.deepEqual(health(), ["a passing 1"]);
+    });
+  }
+
+  for (const [subject, hasAcls, member, meta] of [
+    ["keeps the metadata of a node that moves", true, client("a", 1, { address: "10.0.0.2" }), { ...agentMeta, rack: "1" }],
+    ["removes the mark of a registered agent for a new ID", true, client("a", 2), { rack: "1" }],
+    ["without ACLs keeps all metadata for a new ID", false, client("a", 2), { ...agentMeta, rack: "1" }],
+    ["drops the metadata for a name in another case", true, client("A", 1), {}],
+  ] as const)
+    it(`reconciliation ${subject}`, async () => {
+      const { catalog, reconciliation, members, write, establish } = world(undefined, hasAcls);
+      const described = { nodeMeta: { ...agentMeta, rack: "1" }, taggedAddresses: { wan: "1.1.1.1" } };
+      await write(registration("a", { id: idEndingIn(1), address: "10.0.0.1", ...described }));
+      members.push(client("a", 1));
+      await establish();
+      assert.deepEqual({ ...catalog.nodeNamed("a")?.meta }, described.nodeMeta);
+      members.pop();
+      await reconciliation.one(member);
+      const node = catalog.nodeNamed("a");
+      assert.deepEqual([node?.id, { ...node?.meta }, node?.taggedAddresses?.["wan"]], [member.tags["id"], meta, "1.1.1.1"]);
+    });
+
+  it("a forged failure changes neither the address nor the metadata of a node", async () => {
+    const { catalog, reconciliation, members, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    await reconciliation.one(client("a", 1, { status: "failed", address: "10.6.6.6" }));
+    assert.equal(catalog.nodeNamed("a")?.address, "10.0.0.1");
+  });
+
+  it("reconciliation treats a node with an agent's metadata but no ID as external", async () => {
+    const { reconciliation, write, health, warnings, establish } = world();
+    await write(registration("a", { id: "", nodeMeta: agentMeta }));
+    await establish();
+    await reconciliation.one(client("a", 1));
+    assert.deepEqual([health(), warnings.names], [[], ["member-not-reconciled a"]]);
+  });
+
+  for (const [other, expected] of [
+    [client("b", 1, { status: "leaving" }), []],
+    [client("b", 1, { status: "failed" }), ["a passing 1"]],
+    [client("b", 2), ["a passing 1"]],
+  ] as const)
+    it(`a new member ${expected.length > 0 ? "gets" : "gets no"} node beside a member that is ${other.status} with the ID ${other.tags["id"]}`, async () => {
+      const { reconciliation, members, health, establish } = world();
+      await establish();
+      members.push(other, client("a", 1));
+      await reconciliation.one(client("a", 1));
+      assert.deepEqual(health(), expected);
+    });
+
+  it("members without an ID conflict neither with each other nor with external nodes", async () => {
+    const { members, write, health, establish } = world();
+    await write(registration("rds", { id: "" }));
+    members.push(...["a", "b"].map((name) => client(name, 0, { tags: { role: "node", dc: "dc1" } })));
+    await establish();
+    assert.deepEqual(health(), ["a passing ", "b passing "]);
+  });
+
+  it("a conflicting member cannot remove a node that has a service", async () => {
+    const { reconciliation, members, write, health, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    await write(registration("a", { skipNodeUpdate: true, service: serviceFields("pg") }));
+    members.push(client("b", 1));
+    await reconciliation.one(client("b", 1));
+    assert.deepEqual(health(), ["a passing 1"]);
+  });
+});
+
+describe("the sessions of a member that returns", () => {
+  const cases = [
+    ["ends the old sessions of an agent that started after the server", 1, false, ["new", "without check"]],
+    ["keeps the sessions of an agent that has outlived the servers", 0, false, ["new", "old", "without check"]],
+    ["keeps the sessions of an agent that restarts to find restored servers", 1, true, ["new", "old", "without check"]],
+  ] as const;
+  for (const [name, startedAfter, awaitsMembers, expected] of cases)
+    it(`a new leader ${name}`, async () => {
+      const { clock, reconciliation, members, initialRestore, write, sessionNames, establish } = world({} as Pool);
+      const returned = withTags(client("a", 1), { proconsul_start: String(clock.wall() / 1000 + startedAfter) });
+      members.push(client("a", 1));
+      await establish();
+      await write({ kind: "sessionCreate", session: sessionFields(3, { name: "without check", node: "a" }), now: 0 });
+      await write(healthSession(2, "old"));
+      reconciliation.stop();
+      members.pop();
+      initialRestore.awaitsMembers = awaitsMembers;
+      await establish();
+      await clock.advance(5000);
+      await write(healthSession(1, "new"));
+      await reconciliation.one(returned);
+      assert.deepEqual(sessionNames(), expected);
+    });
+
+  it("a leader keeps the sessions of a member that it has not missed in this term", async () => {
+    const { clock, reconciliation, members, write, sessionNames, establish } = world({} as Pool);
+    const member = withTags(client("a", 1), { proconsul_start: String(clock.wall() / 1000 + 1) });
+    members.push(member);
+    await establish();
+    await write(healthSession(1, "old"));
+    for (const known of [[], [member]]) {
+      reconciliation.stop();
+      members.splice(0, 1, ...known);
+      await establish();
+    }
+    assert.deepEqual(sessionNames(), ["old"]);
+  });
+
+  it("a restore keeps the sessions of a node whose member has another ID than the snapshot", async () => {
+    const { reconciliation, members, write, sessionNames, health, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    await write(healthSession(1, "restored"));
+    members[0] = withTags(client("a", 2), { proconsul_start: "1" });
+    reconciliation.onRestore();
+    await reconciliation.all();
+    assert.deepEqual([health(), sessionNames()], [["a passing 2"], ["restored"]]);
+  });
+
+  it("a member that only moves keeps its sessions", async () => {
+    const { reconciliation, members, write, sessionNames, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    await write(healthSession(1, "kept"));
+    await reconciliation.one(withTags(client("a", 1, { address: "10.0.0.2" }), { proconsul_start: "1" }));
+    assert.deepEqual(sessionNames(), ["kept"]);
+  });
+});
+
+describe("updates that reconciliation postpones or fails to write", () => {
+  it("a rejected update raises a warning, is logged once for each reason, and is retried each second", async () => {
+    const { clock, members, rejections, warnings, lines, health, establish } = world();
+    members.push(client("a", 1));
+    rejections.set("a", "first reason");
+    await establish();
+    await clock.advance(3000);
+    rejections.set("a", "second reason");
+    await clock.advance(3000);
+    assert.deepEqual([health(), warnings.causes, lines.length], [[], "The member a is skipped: second reason", 2]);
+    rejections.clear();
+    await clock.advance(1000);
+    assert.deepEqual([health(), warnings.names, clock.pending], [["a passing 1"], [], 1]);
+  });
+
+  it("neither the leader itself nor a server that is not yet connected causes a warning", async () => {
+    const { members, rejections, warnings, lines, establish } = world();
+    members.push(client("s1", 1), withTags(client("s2", 2), { role: "consul" }));
+    rejections.set("s1", "a reason");
+    await establish();
+    assert.deepEqual([warnings.names, lines], [[], []]);
+  });
+
+  it("a newer update of a member replaces its postponed one", async () => {
+    const { clock, reconciliation, members, rejections, health, establish } = world();
+    members.push(client("a", 1));
+    await establish();
+    rejections.set("a", "a reason");
+    await reconciliation.one(client("a", 1, { status: "left" }));
+    rejections.clear();
+    await reconciliation.one(client("a", 1));
+    await clock.advance(5000);
+    assert.deepEqual(health(), ["a passing 1"]);
+  });
+
+  it("at most 256 updates are retried, and none after the leadership has ended", async () => {
+    const { clock, reconciliation, members, rejections, warnings, establish } = world(undefined, false);
+    for (let number = 0; number < 260; number++) members.push(client(`n${number}`, 1));
+    for (const { name } of members) rejections.set(name, "a reason");
+    await establish();
+    assert.equal(clock.pending, 256 + 1);
+    reconciliation.stop();
+    assert.deepEqual([clock.pending, warnings.names], [0, []]);
+  });
+
+  it("a registration that the catalog rejects raises a warning until it succeeds", async () => {
+    const { clock, members, disk, warnings, establish } = world();
+    members.push(client("a", 1));
+    disk.failures.push({ kind: "rejected", message: "invalid name" });
+    await establish();
+    assert.equal(warnings.causes, "The member a is skipped: invalid name");
+    await clock.advance(60_000);
+    assert.deepEqual(warnings.names, []);
+  });
+
+  it("a failed write for one member does not end the pass, and the next pass repeats it", async () => {
+    const { clock, members, disk, lines, health, establish } = world();
+    members.push(client("a", 1), client("b", 2));
+    disk.failures.push(new Error("timeout"));
+    await establish();
+    await clock.advance(59_999);
+    assert.deepEqual([health(), lines], [["b passing 2"], ["error failed to reconcile member"]]);
+    await clock.advance(1);
+    assert.deepEqual(health(), ["a passing 1", "b passing 2"]);
+  });
+
+  it("a former leader finishes its current write, and reconciles nothing else", async () => {
+    const { clock, reconciliation, members, disk, warnings, values, health, establish } = world();
+    members.push(withTags(client("a", 1), { role: "consul" }), client("b", 2));
+    disk.delay = 100;
+    reconciliation.start();
+    void reconciliation.all();
+    void reconciliation.one(client("a", 1, { status: "left" }));
+    await clock.advance(0);
+    reconciliation.stop();
+    void reconciliation.one(client("c", 3));
+    await clock.advance(100);
+    assert.deepEqual([health(), clock.pending, warnings.names], [["a passing 1"], 0, []]);
+    assert.deepEqual(values, { "leader.reconcileMember": [100] });
+    void establish();
+    await clock.advance(0);
+    await clock.advance(200);
+    assert.deepEqual(values, { "leader.reconcileMember": [100, 0, 100], "leader.reconcile": [100] });
+  });
+});
+
+describe("nodes that gossip does not know", () => {
+  async function withUnknownNodes() {
+    const context = world();
+    context.members.push(client("a", 1), client("b", 2));
+    await context.establish();
+    context.reconciliation.stop();
+    context.members.length = 0;
+    await context.establish();
+    return context;
+  }
+
+  it("reconciliation keeps the node of a server that still responds", async () => {
+    const { clock, rejections, health } = await withUnknownNodes();
+    rejections.set("a", "the server a is still reachable");
+    await clock.advance(10_000);
+    assert.deepEqual(health(), ["a passing 1"]);
+  });
+
+  it("reconciliation keeps an unknown node whose member rejoins during the pass that would remove it", async () => {
+    const { clock, reconciliation, disk, health } = await withUnknownNodes();
+    disk.delay = 100;
+    await clock.advance(10_050);
+    await reconciliation.one(client("b", 2));
+    await clock.advance(500);
+    assert.deepEqual(health(), ["b passing 2"]);
+  });
+
+  it("a former leader removes no further unknown node, and starts no further pass", async () => {
+    const { clock, reconciliation, disk, health } = await withUnknownNodes();
+    disk.delay = 100;
+    await clock.advance(10_050);
+    reconciliation.stop();
+    await clock.advance(500);
+    assert.deepEqual([health(), clock.pending], [["b passing 2"], 0]);
+  });
+
+  it("each term needs two passes of its own to remove an unknown node", async () => {
+    const { reconciliation, health, establish } = await withUnknownNodes();
+    reconciliation.stop();
+    await establish();
+    assert.equal(health().length, 2);
   });
 });
