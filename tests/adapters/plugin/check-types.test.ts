@@ -4,7 +4,7 @@ import type { PluginScope } from "../../../adapters/plugin/support/scope.ts";
 import { StatusTracker } from "../../../adapters/plugin/support/status.ts";
 import { PluginCheckTypes } from "../../../core/agent/checks/plugin-types.ts";
 import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
-import type { InternalCheckType } from "../../../core/plugin/check-types.ts";
+import { checkTypes, type InternalCheckType } from "../../../core/plugin/check-types.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { Bench } from "../../core/agent/checks/bench.ts";
 import { loggerInto } from "../../core/agent/local/fixture.ts";
@@ -154,4 +154,65 @@ describe("addCheckType", () => {
     assert.equal((await problems).get(check)?.kind, "unavailable");
     assert.match(`${status.current().lastError?.message}`, /failed to validate.*timed out/);
   });
+});
+
+describe("the safeguards of a plugin's check type", () => {
+  const limits = () => ({ timeout: 1000, outputBytesMax: 4096, cancel: new CancelSource() });
+  const typeOf = ({ scope }: ReturnType<typeof setUp>) => scope.internals.extensions(checkTypes)[0]!;
+
+  it("a check type allows remote registration only if it says so", () => {
+    const allows = (more: Partial<CheckType>) => typeOf(setUp(pass, more)).allowRemoteRegistration;
+    assert.deepEqual([allows({}), allows({ allowRemoteRegistration: true })], [false, true]);
+  });
+
+  it("wrong settings are refused and never run, and the message hides each value of four or more characters", async () => {
+    const settings = { a: "pass", b: { c: ["password", 'quo"ted', 12345] }, d: "abc", e: true, f: null };
+    const context = setUp(pass, { settings: { parse: (given) => assert.fail(`${JSON.stringify(given)} quo"ted`) } });
+    const check = checkDefinition({ ...probe, settings });
+    const hidden = '{"a":"***","b":{"c":["***","***",***]},"d":"abc","e":true,"f":null} ***';
+    const message = `Wrong settings for the check type "probe": ${hidden}`;
+    assert.deepEqual(await typeOf(context).validate?.(check), { kind: "invalid", message });
+    assert.deepEqual(await typeOf(context).run(check, limits()), { status: "critical", output: message, certain: true });
+    assert.deepEqual(context.signals, []);
+  });
+
+  it("valid settings are parsed once for all runs of a check, and a result needs no output", async () => {
+    let parses = 0;
+    const type = typeOf(setUp(() => ({ status: "passing" }), { settings: { parse: () => parses++ } }));
+    const check = checkDefinition(probe);
+    await type.run(check, limits());
+    assert.deepEqual([await type.run(check, limits()), parses], [{ status: "passing", output: "", certain: false }, 1]);
+    assert.equal(await type.validate?.(check), undefined);
+  });
+
+  it("a check that is removed before its run or during its validation does not run", async () => {
+    const given = limits();
+    const context = setUp(pass, { settings: { parse: () => given.cancel.abort() } });
+    for (let attempt = 0; attempt < 2; attempt++) await typeOf(context).run(checkDefinition(probe), given);
+    await context.bench.clock.advance(0);
+    assert.deepEqual([context.signals, context.bench.clock.pending], [[], 0]);
+  });
+
+  for (const [state, reruns] of [
+    ["failed", ["own"]],
+    ["stopped", []],
+  ] as const)
+    it(`the checks of a plugin that has ${state} say so, without the plugin's error`, async () => {
+      const context = setUp(pass);
+      const rerun: string[] = [];
+      const checks = new Map([
+        ["own", { check: probe }],
+        ["other", { check: { type: "x" } }],
+      ]);
+      Object.assign(context.scope.internals, { agent: { local: { checks, runCheck: async (id: string) => rerun.push(id) } } });
+      context.status.reportError("failed to start", "s3cret");
+      context.status.state = state;
+      context.stopping.abort();
+
+      const output = `The plugin "acme", which provides the check type "probe", has ${state}. Run "consul plugin list" for details`;
+      const outcome = await typeOf(context).run(checkDefinition(probe), limits());
+      assert.deepEqual([outcome, rerun], [{ status: "critical", output, certain: true, isExcused: state !== "failed" }, reruns]);
+      const problem = await typeOf(context).validate?.(checkDefinition(probe));
+      assert.deepEqual(problem, state === "failed" ? { kind: "unavailable", message: output } : undefined);
+    });
 });

@@ -135,12 +135,59 @@ describe("a plugin's route", () => {
     assert.equal(statusOf(agent).errorCount, 0);
   });
 
+  it("a Hono app sees the path below its route, and no handler sees a path with dot segments", async () => {
+    const app = new Hono().all("*", (c) => c.text(c.req.path));
+    await using agent = await agentServing({ handler: app });
+    assert.equal(await (await agent.fetch("/v1/own/a/b")).text(), "/a/b");
+    assert.notEqual((await agent.fetch("/v1/own/a%2F..%2Fb", { redirect: "manual" })).status, 200);
+    assert.equal(statusOf(agent).errorCount, 0);
+  });
+
+  it("a route's signal is aborted however its response ends, and a function's own 500 is no error", async () => {
+    const signals: AbortSignal[] = [];
+    const cancelled: string[] = [];
+    const handler: PluginRoute["handler"] = ({ signal, method }, { subpath }) => {
+      signals.push(signal);
+      if (subpath === "endless") return new Response(new ReadableStream({ cancel: () => void cancelled.push(method) }));
+      return subpath === "empty" ? new Response(null, { status: 204 }) : new Response("own", { status: 500 });
+    };
+    await using agent = await agentServing({ handler });
+    assert.equal((await agent.fetch("/v1/own/empty")).status, 204);
+    assert.equal(await (await agent.fetch("/v1/own/text")).text(), "own");
+    await agent.fetch("/v1/own/endless", { method: "HEAD" });
+    await (await agent.fetch("/v1/own/endless")).body?.cancel();
+    await Promise.all(signals.map(whenAborted));
+    assert.deepEqual([cancelled, statusOf(agent).errorCount], [["HEAD", "GET"], 0]);
+  });
+
+  it("a route that fails because its plugin stops responds with 503, and that is no error of the plugin", async () => {
+    const arrived = deferred();
+    const handler: PluginRoute["handler"] = async ({ signal }) => {
+      arrived.resolve();
+      await whenAborted(signal);
+      throw signal.reason;
+    };
+    const agent = await agentServing({ handler });
+    const response = agent.fetch("/v1/own/");
+    await arrived.promise;
+    await agent.stop();
+    assert.deepEqual([(await response).status, statusOf(agent).errorCount], [503, 0]);
+  });
+
   it("addRoute rejects a route that is malformed or whose path is taken", async () => {
     const cases: readonly (readonly [object, RegExp])[] = [
       [{ path: "/v1/own/:id" }, /without parameters or wildcards/],
       [{ path: "/v1/kv/own" }, /the route \/v1\/kv\/ already serves/],
       [{ path: "/v1/first" }, /already serves/],
       [{ handler: new Hono() }, /must end in "\/"/],
+      [{ path: "v1/own" }, /must be a plain path/],
+      [{ path: "/v1/../own" }, /must be a plain path/],
+      [{ handler: {} }, /a function or a Hono app/],
+      [{ handler: null }, /a function or a Hono app|is required/],
+      [{ handler: undefined }, /handler is required/],
+      [{ methods: ["HEAD"] }, /one of GET, PUT, POST, DELETE, PATCH/],
+      [{ permission: { resource: "operator" } }, /action is required/],
+      [{ permission: { action: "read" } }, /resource is required/],
       [{ methods: [] }, /methods is empty/],
       [{ permissions: "none" }, /has no "permissions"/],
       [{ permission: "open" }, /must be "none" or/],
@@ -149,6 +196,8 @@ describe("a plugin's route", () => {
     ];
     await using agent = await agentWith(({ addRoute }) => {
       addRoute({ path: "/v1/first", handler: ok });
+      for (const resource of ["agent", "node", "operator"] as const)
+        addRoute({ path: `/v1/agent/self-${resource}`, permission: { resource, action: "read" }, handler: ok });
       for (const [route, message] of cases) assert.throws(() => addRoute({ path: "/v1/own", handler: ok, ...route }), message);
     });
     assert.equal(statusOf(agent).lastError, undefined);
@@ -183,6 +232,35 @@ describe("a plugin's middleware", () => {
       addMiddleware({ path: "/v1/kv/a%20b", handler: (_, next) => next() }),
     );
     assert.match(statusOf(agent).lastError!.message, /without percent-encoding/);
+  });
+
+  it("middleware passes a request on only once, also with the arguments of hono/combine", async () => {
+    let requests = 0;
+    await using agent = await agentWith(({ addMiddleware, addRoute }) => {
+      addRoute({ path: "/v1/own", handler: () => Response.json(++requests) });
+      addMiddleware({
+        path: "*",
+        handler: async (c, next: (argument: unknown) => Promise<void>) => void (await Promise.all([next(c), next(c)])),
+      });
+      addMiddleware({ handler: (_, next: (argument: unknown) => Promise<void>) => next(null) });
+      for (const path of ["v1/kv", 1]) assert.throws(() => addMiddleware({ path, handler() {} } as never), /must be a pattern/);
+      assert.throws(() => addMiddleware({} as never), /handler is required/);
+    });
+    assert.deepEqual([await (await agent.fetch("/v1/own")).json(), statusOf(agent).errorCount], [1, 0]);
+  });
+
+  it("middleware that fails after next() sends neither the API's body nor its headers", async () => {
+    const handler: PluginMiddleware["handler"] = async (c, next) => {
+      if (c.req.path === "/v1/direct") return new Response("", { headers: { a: "\x01" } });
+      await next();
+      c.header("a", "\x01");
+      return undefined;
+    };
+    await using agent = await agentWith(({ addMiddleware }) => addMiddleware({ handler }));
+    for (const path of ["/v1/direct", "/v1/catalog/nodes"]) {
+      const response = await agent.fetch(path);
+      assert.deepEqual([response.status, response.headers.get("X-Consul-Index")], [500, null]);
+    }
   });
 
   it("middleware that has set a response does not pass the request on", async () => {

@@ -1,15 +1,18 @@
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
-import { type AnyPlugin, PluginHost } from "../../../core/plugin/host.ts";
+import { type AnyPlugin, PluginHost, pluginConfigKeys } from "../../../core/plugin/host.ts";
 import type { ExtensionPoint, InternalPlugin } from "../../../core/plugin/plugin.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import { AgentError } from "../../../core/types/errors.ts";
+import { pluginErrors, pluginFailed } from "../../../core/warnings/plugins.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { recordedLog } from "../../support/recorded-telemetry.ts";
 
 const silent: Logger = { log: () => {}, enabled: () => false, child: () => silent };
 const runtime = { name: "test", logger: silent, crypto: {} } as unknown as Runtime;
 
-function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> = {}): PluginHost {
+function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> = {}, more: object = {}): PluginHost {
   return new PluginHost({
     rpc: {} as never,
     server: undefined,
@@ -19,6 +22,7 @@ function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> =
     hooks: createHooks(() => {}),
     logger: silent,
     sections,
+    ...more,
   });
 }
 
@@ -114,6 +118,90 @@ describe("the plugin host", () => {
       host([{ kind: "internal", name: "two", setup: ({ extend }) => extend(point, "") }]).start(),
       /empty greeting/,
     );
+  });
+
+  it("PluginHost sets a plugin up once, drains it, and passes the deadline on although another fails to stop", async () => {
+    const diary: string[] = [];
+    const { logger, lines } = recordedLog("error");
+    const lifecycles = [
+      { drain: async () => void diary.push("drained"), stop: async (deadline: number) => void diary.push(`stop in ${deadline}`) },
+      {},
+      undefined,
+      { stop: () => Promise.reject(new Error("stuck")) },
+    ];
+    const plugins = lifecycles.map(
+      (lifecycle, at): InternalPlugin => ({ kind: "internal", name: `p${at}`, setup: () => lifecycle }),
+    );
+    const running = host([...plugins, diarist(diary, "last")], {}, { logger });
+    await running.setUp();
+    await running.start();
+    await running.drain();
+    await running.stop(7);
+    assert.deepEqual(diary, ["last set up", "last started", "drained", "last stopped", "stop in 7"]);
+    assert.deepEqual(lines, ["error plugin did not stop cleanly"]);
+  });
+
+  it("PluginHost warns of a failed plugin always, and of a running one only when it has new errors", () => {
+    const warnings = new RaisedWarnings();
+    const status = { name: "own", state: "running", errorCount: 0, lastError: undefined as object | undefined };
+    const running = host(
+      [diarist([], "http"), diarist([], "own", { status: () => status as never })],
+      {},
+      { agent: { warnings } },
+    );
+    function warningsAfter(change: object): readonly string[] {
+      Object.assign(status, change);
+      for (const type of [pluginErrors, pluginFailed]) warnings.clear(type);
+      running.raiseWarnings();
+      return warnings.names;
+    }
+    assert.deepEqual(warningsAfter({}), []);
+    assert.deepEqual(warningsAfter({ errorCount: 1, lastError: { message: "failed in a task" } }), ["plugin-errors own"]);
+    assert.equal(warnings.causes, 'The plugin "own" failed in a task');
+    assert.deepEqual(warningsAfter({}), []);
+    assert.deepEqual(warningsAfter({ state: "failed" }), ["plugin-failed own"]);
+
+    const builtIn = { name: "http", source: "built-in", state: "running", isRequired: true, errorCount: 0, lastError: undefined };
+    assert.deepEqual(running.statuses(), [builtIn, status]);
+  });
+
+  it("the configuration key of a plugin is its name, unless it names another", async () => {
+    const sections: unknown[] = [];
+    const schema = { parse: (section: unknown) => void sections.push(section) };
+    const plugins = [
+      diarist([], "a"),
+      diarist([], "b", { config: { schema } }),
+      diarist([], "c", { config: { key: "k", schema } }),
+    ];
+    await host(plugins, { a: 1, b: 2, c: 3, k: 4 }).setUp();
+    assert.deepEqual(
+      [pluginConfigKeys(plugins), sections],
+      [
+        ["b", "k"],
+        [2, 4],
+      ],
+    );
+  });
+
+  it("PluginHost keeps all addresses of a listener, and logs each with its networks", async () => {
+    const logged: string[] = [];
+    const logger = {
+      ...silent,
+      log: (_: string, message: string, fields: object) => logged.push(`${message} ${Object.values(fields)}`),
+    };
+    const addresses = [{ host: "::1", port: 53 }, { path: "/a.sock" }];
+    const setup: InternalPlugin["setup"] = ({ announce }) => {
+      for (const address of addresses) announce("dns", address);
+      announce("own", addresses[0]!, ["udp"]);
+    };
+    const running = host([{ kind: "internal", name: "dns", setup }], {}, { logger });
+    await running.setUp();
+    assert.deepEqual(running.addresses("dns"), addresses);
+    assert.deepEqual(logged, [
+      "Started DNS server [::1]:53,tcp",
+      "Started DNS server /a.sock,unix",
+      "Started OWN server [::1]:53,udp",
+    ]);
   });
 
   it("PluginHost.addresses returns the listen addresses that plugins announced", async () => {

@@ -1,29 +1,27 @@
 /** Plugins in real files: where they are found, which are refused, and how they may fail. */
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
-import { loadForAgent, loadForCommand } from "../../adapters/compose/loading/loading.ts";
-import { createRuntime } from "../../adapters/node/runtime.ts";
-import { emptySources, loadConfig } from "../../core/config/load.ts";
-import type { Runtime } from "../../core/ports/mod.ts";
-import { createAgent } from "../support/embedded.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { chmodSync, chownSync, symlinkSync } from "node:fs";
+import { relative } from "node:path";
+import { loadForAgent, loadForCommand } from "../../../adapters/compose/loading/loading.ts";
+import { trustedPath } from "../../../adapters/compose/loading/trust.ts";
+import { createRuntime } from "../../../adapters/node/runtime.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { mergePluginSettings, readPlugins } from "../../../core/config/plugins.ts";
+import type { Runtime } from "../../../core/ports/mod.ts";
+import { createAgent } from "../../support/embedded.ts";
+import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
+import { pluginFiles } from "../../support/plugin-files.ts";
 
 const real = createRuntime({ logSink() {} });
 /** Every time limit is over at once. */
 const hasty: Runtime = { ...real, clock: { ...real.clock, after: (_, fire) => real.clock.after(0, fire) } };
 const echo = '{ name: "echo", setup() {} }';
+const noFileModes = { win32: "file modes do not reflect the access control lists of Windows" };
 
 function folderWith(files: Readonly<Record<string, string>>) {
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), "plugins-")));
-  const at = (name: string): string => join(folder, name);
-  const write = (name: string, text: string): void => {
-    mkdirSync(dirname(at(name)), { recursive: true, mode: 0o755 });
-    writeFileSync(at(name), text, { mode: 0o644 });
-  };
-  for (const [name, text] of Object.entries(files)) write(name, text);
+  const folder = pluginFiles(files);
+  const { at, write } = folder;
   return {
-    at,
+    ...folder,
     /** Resolves with the `config` of each plugin that the configuration `text` names. */
     async load(text: string, runtime: Runtime = real) {
       const name = text.startsWith("{") ? "agent.json" : "agent.hcl";
@@ -33,7 +31,6 @@ function folderWith(files: Readonly<Record<string, string>>) {
       const modules = await loadForAgent(plugins, { runtime, takenNames: [] });
       return modules.map(({ settings }) => settings.config);
     },
-    [Symbol.asyncDispose]: async () => rmSync(folder, { recursive: true }),
   };
 }
 
@@ -75,7 +72,7 @@ describe("a plugin in the configuration", () => {
     "conditional exports, which override main": { exports: { ".": { import: "./dist/a.js" } }, main: "wrong.js" },
     main: { main: "dist/a.js" },
   }))
-    it(`the plugin loader loads a package's directory by its ${field}`, async () => {
+    itExceptOn(noFileModes, `the plugin loader loads a package's directory by its ${field}`, async () => {
       await using folder = folderWith({
         "echo/package.json": JSON.stringify({ name: "@me/echo", type: "module", ...entry }),
         "echo/dist/a.js": `export default ${echo}`,
@@ -134,46 +131,146 @@ describe("a plugin in the configuration", () => {
     await assert.rejects(folder.load('plugins = ["./a.mjs"]'), /a.mjs: run 1$/);
   });
 
-  it("the plugin loader rejects a plugin if others can write its file, a parent folder or its link's folder", async () => {
-    await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
-    symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));
-    const load = () => folder.load('plugins = ["./links/a.mjs"]');
-    await refusesEachWritable(["up/in/a.mjs", "up", "links"].map(folder.at), load);
-    chmodSync(folder.at("up"), 0o1777);
-    assert.deepEqual(await load(), [{}]);
-    if (process.geteuid?.() !== 0) return; // only root can give a file away
-    chmodSync(folder.at("up/in"), 0o775);
-    await assert.rejects(load(), /others may write/);
-    chmodSync(folder.at("up/in"), 0o755);
-    chownSync(folder.at("up/in/a.mjs"), 4321, 0);
-    await assert.rejects(load(), /belongs to another user \(4321\)/);
-  });
+  itExceptOn(
+    noFileModes,
+    "the plugin loader rejects a plugin if others can write its file, a parent folder or its link's folder",
+    async () => {
+      await using folder = folderWith({ "up/in/a.mjs": `export default ${echo}`, "links/other": "" });
+      symlinkSync(folder.at("up/in/a.mjs"), folder.at("links/a.mjs"));
+      const load = () => folder.load('plugins = ["./links/a.mjs"]');
+      await refusesEachWritable(["up/in/a.mjs", "up", "links"].map(folder.at), load);
+      chmodSync(folder.at("up"), 0o1777);
+      assert.deepEqual(await load(), [{}]);
+      if (process.geteuid?.() !== 0) return; // only root can give a file away
+      chmodSync(folder.at("up/in"), 0o775);
+      await assert.rejects(load(), /others may write/);
+      chmodSync(folder.at("up/in"), 0o755);
+      chownSync(folder.at("up/in/a.mjs"), 4321, 0);
+      await assert.rejects(load(), /belongs to another user \(4321\)/);
+    },
+  );
 
-  it("the plugin loader rejects a plugin if others can write the config file that names it, or its folder", async () => {
-    await using folder = folderWith({ "a.mjs": `export default ${echo}`, "conf/web.hcl": 'plugins = ["../a.mjs"]' });
-    const load = async () => {
-      const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("conf")] }, real.host);
-      return loadForCommand(plugins, real);
-    };
-    await refusesEachWritable(["conf/web.hcl", "conf"].map(folder.at), load);
-  });
+  itExceptOn(
+    noFileModes,
+    "the plugin loader rejects a plugin if others can write the config file that names it, or its folder",
+    async () => {
+      await using folder = folderWith({ "a.mjs": `export default ${echo}`, "conf/web.hcl": 'plugins = ["../a.mjs"]' });
+      const load = async () => {
+        const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [folder.at("conf")] }, real.host);
+        return loadForCommand(plugins, real);
+      };
+      await refusesEachWritable(["conf/web.hcl", "conf"].map(folder.at), load);
+    },
+  );
 
-  it("the plugin loader rejects a plugin if others can replace a symlink in the middle of its chain", async () => {
-    await using folder = folderWith({ "a.mjs": `export default ${echo}`, "middle/other": "" });
-    symlinkSync("../a.mjs", folder.at("middle/b.mjs"));
-    symlinkSync(folder.at("middle/b.mjs"), folder.at("c.mjs"));
-    await refusesEachWritable([folder.at("middle")], () => folder.load('plugins = ["./c.mjs"]'));
-  });
+  itExceptOn(
+    noFileModes,
+    "the plugin loader rejects a plugin if others can replace a symlink in the middle of its chain",
+    async () => {
+      await using folder = folderWith({ "a.mjs": `export default ${echo}`, "middle/other": "" });
+      symlinkSync("../a.mjs", folder.at("middle/b.mjs"));
+      symlinkSync(folder.at("middle/b.mjs"), folder.at("c.mjs"));
+      await refusesEachWritable([folder.at("middle")], () => folder.load('plugins = ["./c.mjs"]'));
+    },
+  );
 
-  it("the plugin loader rejects a package if others can write its package.json, its folder or node_modules", async () => {
+  itExceptOn(
+    noFileModes,
+    "the plugin loader rejects a package if others can write its package.json, its folder or node_modules",
+    async () => {
+      await using folder = folderWith({
+        "a.mjs": `export default ${echo}`,
+        "node_modules/echo/package.json": '{ "main": "../../a.mjs" }',
+      });
+      const paths = ["node_modules", "node_modules/echo", "node_modules/echo/package.json"].map(folder.at);
+      // Deno finds no package by the path of its folder.
+      for (const module of "Deno" in globalThis ? ["echo"] : ["echo", "./node_modules/echo"])
+        await refusesEachWritable(paths, () => folder.load(`plugins = ["${module}"]`));
+    },
+  );
+
+  itExceptOn(noFileModes, "the plugin loader checks a scoped package that is installed in a parent directory", async () => {
     await using folder = folderWith({
-      "a.mjs": `export default ${echo}`,
-      "node_modules/echo/package.json": '{ "main": "../../a.mjs" }',
+      "node_modules/@me/echo/package.json": '{ "exports": { "./sub": "./sub.mjs" } }',
+      "node_modules/@me/echo/sub.mjs": `export default ${echo}`,
+      "conf/node_modules/other": "x",
+      "conf/package.json": "{}",
+      "conf/agent.hcl": "x",
     });
-    const paths = ["node_modules", "node_modules/echo", "node_modules/echo/package.json"].map(folder.at);
-    // Deno finds no package by the path of its folder.
-    for (const module of "Deno" in globalThis ? ["echo"] : ["echo", "./node_modules/echo"])
-      await refusesEachWritable(paths, () => folder.load(`plugins = ["${module}"]`));
+    const paths = ["node_modules/@me/echo/package.json", "conf/node_modules", "conf/package.json"].map(folder.at);
+    await refusesEachWritable(paths, () =>
+      loadForCommand([{ module: "@me/echo/sub", namedIn: folder.at("conf/agent.hcl") }], real),
+    );
+  });
+
+  itExceptOn(
+    noFileModes,
+    "the plugin loader rejects a writable file with the sticky bit, an empty file and a loop of links",
+    async () => {
+      await using folder = folderWith({ "a.mjs": `export default ${echo}`, "empty.mjs": "" });
+      if (process.platform === "linux") {
+        chmodSync(folder.at("a.mjs"), 0o1646);
+        await assert.rejects(trustedPath(folder.at("a.mjs")), /others may write/);
+      }
+      await assert.rejects(trustedPath(folder.at("empty.mjs")), /is empty or not a regular file/);
+      symlinkSync("loop", folder.at("loop"));
+      await assert.rejects(trustedPath(folder.at("loop")), /more than 40 links/);
+      await assert.rejects(loadForCommand([{ module: folder.at("loop") }], real), /ELOOP|symbolic links/);
+    },
+  );
+
+  itExceptOn(noFileModes, "an agent runs no module at all if one of them is unsafe", async () => {
+    await using folder = folderWith({ "a.mjs": "globalThis.hasSafePluginRun = true", "b.mjs": `export default ${echo}` });
+    chmodSync(folder.at("b.mjs"), 0o646);
+    const entries = ["a.mjs", "b.mjs"].map((name) => ({ module: folder.at(name) }));
+    await assert.rejects(loadForAgent(entries, { runtime: real, takenNames: [] }), { code: "config-invalid" });
+    assert.ok(!("hasSafePluginRun" in globalThis));
+  });
+
+  it("the plugin loader resolves a relative configuration file from the working directory", async () => {
+    await using folder = folderWith({ "agent.hcl": "x" });
+    assert.equal(await trustedPath(relative(".", folder.at("agent.hcl"))), folder.at("agent.hcl"));
+  });
+
+  it("the plugin loader accepts a list of blocks and paths, and the later block of a plugin wins", async () => {
+    const entries = readPlugins([
+      "./a.mjs",
+      {
+        b: [
+          { token: "1", required: true, config: { x: 1, y: 1 } },
+          { token: "2", config: { y: 2 } },
+        ],
+      },
+    ]);
+    assert.deepEqual(entries[0], { module: "./a.mjs" });
+    assert.deepEqual(mergePluginSettings(entries), { module: "b", token: "2", required: true, config: { x: 1, y: 2 } });
+    assert.throws(() => readPlugins(1), { code: "config-invalid", message: /takes a block for each module/ });
+  });
+
+  it("the plugin loader accepts named exports and a directory with an index file, but no bare name for it", async () => {
+    await using folder = folderWith({ "a.mjs": 'export const name = "named"', "dir/index.js": `module.exports = ${echo}` });
+    const modules = "Deno" in globalThis ? ["a.mjs"] : ["a.mjs", "dir"];
+    const plugins = await loadForCommand(
+      modules.map((name) => ({ module: folder.at(name) })),
+      real,
+    );
+    assert.deepEqual(
+      plugins.map(({ name }) => name),
+      ["named", "echo"].slice(0, modules.length),
+    );
+    await assert.rejects(folder.load('plugins = ["dir"]'), /For the directory, write "\.\/dir"/);
+  });
+
+  it("a module gets the running program's own packages, and cannot take the name of a plugin object", async () => {
+    await using folder = folderWith({
+      "a.mjs": `import { definePlugin } from "proconsul/plugin"; import { ConsulError } from "proconsul/client";
+        export default definePlugin({ name: new ConsulError("invalid", "").code })`,
+    });
+    const added: string[] = [];
+    const uncaught = { addModule: async ({ source }: { source: string }) => void added.push(source), addObject() {} };
+    const [module] = await loadForAgent([{ module: folder.at("a.mjs") }], { runtime: real, takenNames: ["invalid"], uncaught });
+    assert.match(module?.status.current().lastError?.message ?? "", /another plugin is named "invalid"/);
+    assert.deepEqual([module?.plugin, added], [undefined, [folder.at("a.mjs")]]);
   });
 
   it("the plugin loader rejects a file in /proc", async () => {

@@ -1,0 +1,151 @@
+/** Who is blamed for an uncaught error, and where the console writes with `log_json`. */
+import { pathToFileURL } from "node:url";
+import { ConsulError } from "../../../adapters/client/errors.ts";
+import { exitAtUncaughtError, redirectConsole } from "../../../adapters/compose/loading/json-console.ts";
+import { filesImportedBy } from "../../../adapters/compose/loading/ownership.ts";
+import { catchUncaught, stackFilesOf } from "../../../adapters/compose/loading/uncaught.ts";
+import { StatusTracker } from "../../../adapters/plugin/support/status.ts";
+import type { Logger } from "../../../core/ports/mod.ts";
+import { AgentError, rejected } from "../../../core/types/errors.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { pluginFiles } from "../../support/plugin-files.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+/** Replaces members of a global object only during `work`, which must be synchronous. */
+function replacing<Result>(target: object, members: object, work: () => Result): Result {
+  const before = Object.fromEntries(Object.keys(members).map((name) => [name, Reflect.get(target, name)]));
+  Object.assign(target, members);
+  try {
+    return work();
+  } finally {
+    Object.assign(target, before);
+  }
+}
+
+/** Calls `install` without changing the process. `raise` returns the exit code, if there is one. */
+function withHandlers<Result>(install: () => Result) {
+  const handlers = new Map<string, (error: unknown) => void>();
+  const on = (name: string, handler: (error: unknown) => void) => handlers.set(name, handler);
+  const result = replacing(Error, { stackTraceLimit: 10 }, () =>
+    replacing(process, { on }, () => ({ installed: install(), frames: Error.stackTraceLimit })),
+  );
+  assert.deepEqual([...handlers.keys()], ["uncaughtException", "unhandledRejection"]);
+
+  function raise(error: unknown): number | undefined {
+    let exitCode: number | undefined;
+    const exit = (code: number) => {
+      exitCode = code;
+    };
+    replacing(process, { exit }, () => replacing(console, { error() {} }, () => handlers.get("unhandledRejection")?.(error)));
+    return exitCode;
+  }
+  return { ...result, raise };
+}
+
+const agentFile = stackFilesOf(rejected("x"))[0]!;
+
+function thrownIn(files: readonly string[], error: Error = new Error("x")): Error {
+  return Object.assign(error, { stack: ["Error", ...files.map((file) => `    at run (${file}:1:2)`)].join("\n") });
+}
+
+async function agentWith(modules: Readonly<Record<string, string>>, objects: readonly string[] = []) {
+  let blamed: unknown;
+  const logger: Logger = {
+    log(_level, _message, fields) {
+      blamed = fields?.["plugin"];
+    },
+    enabled: () => true,
+    child: () => logger,
+  };
+  const runtime = { clock: new VirtualClock(), logger };
+  const { installed, frames, raise } = withHandlers(() => catchUncaught(runtime as never));
+  const statuses = Object.entries(modules).map(([name, source]) => new StatusTracker({ name, source }, runtime));
+  for (const status of statuses) await installed.addModule(status);
+  for (const name of objects) installed.addObject(new StatusTracker({ name, source: "program" }, runtime));
+  return { statuses, frames, outcomeOf: (error: unknown) => (raise(error) === 1 ? "exit" : blamed) };
+}
+
+describe("uncaught errors", () => {
+  it("an uncaught error is that of the innermost plugin that alone imports one of its files", async () => {
+    await using files = pluginFiles({ "a.mjs": 'import "./shared.mjs"', "b.mjs": 'import "./shared.mjs"' });
+    const [a = "", b = "", shared = ""] = ["a.mjs", "b.mjs", "shared.mjs"].map(files.at);
+    const { outcomeOf, statuses, frames } = await agentWith({ a, b }, ["c"]);
+    assert.equal(outcomeOf(thrownIn([agentFile, shared, b, a])), "b");
+    assert.equal(outcomeOf(thrownIn([agentFile, shared])), "a or b or c");
+    assert.equal(outcomeOf(statuses[0]?.claim(thrownIn([agentFile]))), "a");
+    assert.equal(frames, 50);
+  });
+
+  it("an error in the agent's own code exits the process, unless it is the result of a call", async () => {
+    const { outcomeOf, statuses } = await agentWith({ a: "/a.mjs" });
+    assert.equal(outcomeOf(thrownIn([agentFile, "node:internal/timers"])), "exit");
+    const abort = Object.assign(new Error("x"), { name: "AbortError" });
+    const results = [new AgentError("timeout", { message: "x" }), new ConsulError("closed", "x"), abort, new SyntaxError("x")];
+    const before = statuses[0]!.current().errorCount;
+    for (const error of [...results.map((result) => thrownIn([agentFile], result)), "text", null])
+      assert.equal(outcomeOf(error), "a");
+    assert.equal(statuses[0]!.current().errorCount, before + 6);
+  });
+
+  it("a failed assertion of the agent exits a program with compiled-in plugins", async () => {
+    const { outcomeOf } = await agentWith({}, ["own"]);
+    for (const message of ["assertion failed: x", "unreachable: x"])
+      assert.equal(outcomeOf(thrownIn([agentFile], new Error(message))), "exit");
+  });
+
+  it("stackFilesOf reads the frames of Node, Bun and Deno, and leaves out those of the runtime", () => {
+    const frames = [
+      `async ${pathToFileURL(agentFile)}:10:22`,
+      "A.b [as c] (/my dir/a.ts:31)",
+      "/b/node:.js:1:2",
+      "x (<anonymous>)",
+    ];
+    const ofRuntime = ["node:fs", "ext:core", "internal:x", "native", "unknown"].map((file) => `f (${file}:1:1)`);
+    const stack = ["Error: thrown at /message.js:1:1", ...[...frames, ...ofRuntime].map((frame) => `    at ${frame}`)].join("\n");
+    assert.deepEqual(stackFilesOf({ stack }), [agentFile, "/my dir/a.ts", "/b/node:.js"]);
+    assert.deepEqual([stackFilesOf({}), stackFilesOf(undefined)], [[], []]);
+  });
+
+  it("a plugin owns the files and packages that it imports, also indirectly and without their extension", async () => {
+    await using files = pluginFiles({
+      "main.ts": `import "./a.js"; import('./dir'); import x from "proconsul/plugin"; export * from"@me/lib/sub"`,
+      "a.ts": 'require( "./json.js.d/b"); require("./c"); import "./old"; import "left-pad"',
+      "dir/index.ts": 'import "../d.mjs"',
+    });
+    const owns = await filesImportedBy(files.at("main.ts"));
+    const owned = [
+      "a.ts",
+      "c.ts",
+      "json.js.d/b.js",
+      "old/index.js",
+      "d.mjs",
+      "node_modules/@me/lib/x.js",
+      "node_modules/left-pad/x.js",
+    ];
+    const foreign = ["e.ts", "node_modules/@me/other/x.js", "node_modules/left-pad2/x.js", "node_modules/proconsul/x.js"];
+    assert.deepEqual(
+      [...owned, ...foreign].filter((name) => owns(files.at(name))),
+      owned,
+    );
+  });
+});
+
+it("with log_json, the console and an uncaught error write lines of the right level and stream", () => {
+  const lines: string[] = [];
+  const to = (stream: string) => (level: string, text: string) => void lines.push(`${stream} ${level} ${text}`);
+  const output = { stdout: to("out"), stderr: to("err") };
+  const methods = ["debug", "log", "info", "warn", "error"] as const;
+  replacing(console, Object.fromEntries(methods.map((name) => [name, () => {}])), () => {
+    redirectConsole(output);
+    for (const name of methods) console[name]("%s", name);
+  });
+  assert.equal(withHandlers(() => exitAtUncaughtError(output)).raise("broken"), 1);
+  assert.deepEqual(lines, [
+    "out debug debug",
+    "out info log",
+    "out info info",
+    "err warn warn",
+    "err error error",
+    "err error broken",
+  ]);
+});

@@ -1,0 +1,135 @@
+/** Which calls a plugin's client repeats, and for how long. */
+import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
+import { internalsOf } from "../../../adapters/plugin/unstable.ts";
+import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
+import { dialPrefix, noKnownServersMessage } from "../../../core/types/errors.ts";
+import { notRunningMessage } from "../../../plugins/http/route.ts";
+import { assert, describe, it } from "../../support/harness.ts";
+import { hosted } from "./hosted.ts";
+
+const unknownToken = unknownTokenError().message;
+
+/** A plugin that makes one call, to which the agent responds with an error until `recover`. */
+async function calling(when: "in start" | "later", message: string, { status = 500, path = "/v1/kv/a" } = {}) {
+  const outcome = { value: "pending" };
+  const controller = new AbortController();
+  async function call(): Promise<void> {
+    const request = plugin.context.consul.request(path, { method: "PUT", signal: controller.signal });
+    outcome.value = await request.then(
+      () => "done",
+      (error: unknown) => `failed in ${ownerOfError(error)?.name}`,
+    );
+  }
+  const plugin = await hosted(() => (when === "in start" ? { start: call } : {}), { settings: { token: "own" } });
+  plugin.api.respond = () => new Response(message, { status });
+  await plugin.start();
+  if (when === "later") void call();
+
+  async function outcomeAfter(time: number): Promise<string> {
+    await plugin.pass(time);
+    return outcome.value;
+  }
+  function recover(): void {
+    plugin.api.respond = () => Response.json(true);
+  }
+  return { ...plugin, controller, outcomeAfter, recover };
+}
+
+describe("a plugin's client", () => {
+  for (const message of [
+    notRunningMessage,
+    noKnownServersMessage,
+    "No cluster leader",
+    `${dialPrefix}refused`,
+    aclNotBootstrappedError().message,
+    "Missing node registration",
+    "Missing check 'serfHealth' registration",
+    "Check 'serfHealth' is in critical state",
+  ])
+    it(`a plugin's client repeats a write with its token after "${message}"`, async () => {
+      const { api, outcomeAfter, recover } = await calling("later", message);
+      assert.equal(await outcomeAfter(349), "pending");
+      recover();
+      assert.equal(await outcomeAfter(1), "done");
+      assert.deepEqual(
+        api.requests.map(({ headers }) => headers.get("X-Consul-Token")),
+        Array(4).fill("own"),
+      );
+    });
+
+  for (const [subject, when, message, response] of [
+    ["an error that may have had an effect", "in start", "leadership lost while committing log", {}],
+    ["an error that quotes the message of an outage", "in start", 'Invalid key "a \\" No cluster leader"', {}],
+    ["a denial", "in start", "Permission denied", { status: 403 }],
+    ["an unknown token once the plugin runs", "later", unknownToken, { status: 403 }],
+    ["a lookup of an unknown token", "in start", unknownToken, { status: 403, path: "/v1/acl/token/a" }],
+    ["the text of an unknown token with another status", "in start", unknownToken, {}],
+  ] as const)
+    it(`a plugin's client does not repeat a write after ${subject}`, async () => {
+      const { api, outcomeAfter } = await calling(when, message, response);
+      assert.deepEqual([await outcomeAfter(0), api.requests.length], ["failed in subject", 1]);
+    });
+
+  it("a running plugin's call waits about 10s for the cluster", async () => {
+    const { outcomeAfter, status } = await calling("later", "No cluster leader");
+    assert.deepEqual(
+      [await outcomeAfter(10_000), await outcomeAfter(2000), status().errorCount],
+      ["pending", "failed in subject", 0],
+    );
+  });
+
+  for (const [subject, message, status, errorsAtFirst] of [
+    ["the cluster", "No cluster leader", 500, 0],
+    ["its token", unknownToken, 403, 1],
+  ] as const)
+    it(`a call in a plugin's start waits for ${subject} without a limit, and reports that once`, async () => {
+      const plugin = await calling("in start", message, { status });
+      await plugin.pass(10_000);
+      assert.equal(plugin.status().errorCount, errorsAtFirst);
+      assert.deepEqual([await plugin.outcomeAfter(30_000), plugin.status().errorCount], ["pending", 1]);
+      assert.ok(plugin.lastError().startsWith(`is waiting for ${subject}`));
+      plugin.recover();
+      assert.equal(await plugin.outcomeAfter(2000), "done");
+    });
+
+  for (const end of ["its signal is aborted", "its plugin stops"])
+    it(`a waiting call fails at once when ${end}`, async () => {
+      const { controller, stop, outcomeAfter } = await calling("later", "No cluster leader");
+      await outcomeAfter(5000);
+      if (end === "its plugin stops") await stop();
+      else controller.abort();
+      assert.match(await outcomeAfter(0), /^failed/);
+    });
+
+  it("a plugin without a token sends none, may write in its stop, and cannot call afterwards", async () => {
+    const { api, context, start, stop, pass } = await hosted(({ consul }) => ({ stop: () => consul.kv.put("a", "b") }));
+    await start();
+    await stop();
+    const late = assert.rejects(context.consul.kv.put("a", "c"), { code: "closed" });
+    await pass(0);
+    await late;
+    assert.deepEqual(
+      api.requests.map(({ headers }) => headers.get("X-Consul-Token")),
+      [null],
+    );
+  });
+
+  it("a plugin's client rejects a call beyond 4,096 in progress, and does not count finished ones", async () => {
+    const { context, start, pass } = await hosted(() => {});
+    await start();
+    const call = () => context.consul.request("/v1/a").catch(({ code }) => code);
+    const finished = call();
+    await pass(0);
+    await finished;
+
+    // The first 4,096 calls never get their turn, so they stay in progress.
+    let turns = 0;
+    const { clock } = internalsOf(context).runtime;
+    clock.after = (delay, fire) => {
+      if (delay === 0 && ++turns > 4096) queueMicrotask(fire);
+      return { cancel() {} };
+    };
+    for (let count = 0; count < 4096; count++) void call();
+    assert.equal(await call(), "unavailable");
+  });
+});
