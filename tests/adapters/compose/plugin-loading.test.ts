@@ -1,5 +1,5 @@
 /** Plugins in real files: where they are found, which are refused, and how they may fail. */
-import { chmodSync, chownSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, readdirSync, symlinkSync } from "node:fs";
 import { relative } from "node:path";
 import { loadForAgent, loadForCommand } from "../../../adapters/compose/loading/loading.ts";
 import { trustedPath } from "../../../adapters/compose/loading/trust.ts";
@@ -65,6 +65,8 @@ describe("a plugin in the configuration", () => {
     });
     for (const module of ["@me/echo", "./old.cjs", "./typed.mts"])
       assert.deepEqual(await folder.load(`plugins "${module}" { config { n = 1 } }`), [{ n: 1 }], module);
+    // Compiled code is not cached on disk, where another user could replace it.
+    assert.deepEqual(readdirSync(folder.at("node_modules")), ["@me"]);
   });
 
   for (const [field, entry] of Object.entries({
@@ -272,6 +274,29 @@ describe("a plugin in the configuration", () => {
     assert.match(module?.status.current().lastError?.message ?? "", /another plugin is named "invalid"/);
     assert.deepEqual([module?.plugin, added], [undefined, [folder.at("a.mjs")]]);
   });
+
+  itExceptOn(
+    noFileModes,
+    "the plugin loader trusts the files of root and of the agent's user, and no others",
+    async ({ after }) => {
+      await using folder = folderWith({ "a.mjs": `export default ${echo}` });
+      const file = folder.at("a.mjs");
+      const { geteuid } = process;
+      const owner = geteuid?.() || 4321;
+      after(() => Object.assign(process, { geteuid }));
+      if (geteuid?.() === 0) {
+        chownSync(file, owner, 4321);
+        process.geteuid = () => owner;
+        chmodSync(file, 0o664);
+        await assert.rejects(trustedPath(file), /others may write/);
+        chmodSync(file, 0o644);
+      }
+
+      assert.equal(await trustedPath(file), file);
+      process.geteuid = () => owner + 1;
+      await assert.rejects(trustedPath(file), /belongs to another user/);
+    },
+  );
 
   it("the plugin loader rejects a file in /proc", async () => {
     if (process.platform !== "linux") return;

@@ -24,6 +24,7 @@ class Leader {
   readonly catalog = new Catalog();
   readonly acl = { isEnabled: false, primaryDatacenter: "dc1" };
   readonly warnings = new RaisedWarnings();
+  readonly certificates = { ...certificates };
   writeFailure: Error | undefined;
   readonly provider: CaProvider;
   readonly routine: CaLeaderRoutine;
@@ -45,7 +46,7 @@ class Leader {
       clock,
       config,
       currentConfig: () => config,
-      runtime: { certificates, clock, crypto: createCrypto() },
+      runtime: { certificates: this.certificates, clock, crypto: createCrypto() },
       logger: { log: () => {} },
       warnings: this.warnings,
       tokens: { get: () => "" },
@@ -200,6 +201,17 @@ describe("CaLeaderRoutine", () => {
       await waitFor(async () => secondary.warnings.causes !== "" || secondary.catalog.ca !== undefined, Boolean);
       assert.deepEqual([secondary.warnings.causes.endsWith(message), secondary.catalog.ca], [true, undefined]);
     });
+
+  it("a secondary CA stores no intermediate that is not a CA certificate", async () => {
+    const clock = new VirtualClock();
+    const primary = new Leader(clock);
+    const secondary = new Leader(clock, primary);
+    await primary.provider.prepare();
+    secondary.certificates.describe = async (cert) => ({ ...(await certificates.describe(cert)), isAuthority: false });
+    secondary.routine.start();
+    await waitFor(async () => secondary.warnings.causes !== "" || secondary.catalog.ca !== undefined, Boolean);
+    assert.match(secondary.warnings.causes, /has sent no CA certificate/);
+  });
 
   it("a secondary CA warns while the primary has no root, and stops warning as a follower", async () => {
     const clock = new VirtualClock();

@@ -32,11 +32,11 @@ function setUp() {
   const gauge = (name: string) => ({ set: (value: number) => gauges.set(name, value), remove: () => gauges.delete(name) });
   const server = { catalogReader: catalog, store: { writeAsLeader, now: () => clock.wall() } } as unknown as ServerContext;
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) } as unknown as InformerContext["logger"];
-  async function lead(block: object = {}, { isApiAway = false } = {}): Promise<void> {
+  async function lead(block: object = {}, { listTime = 0, isApiAway = false } = {}): Promise<void> {
     cancel.abort();
     cancel = new CancelSource();
     const openClient: InformerContext["openClient"] = async ({ resource }) => ({
-      list: () => (isApiAway ? new Promise(() => {}) : Promise.resolve("1")),
+      list: () => (isApiAway ? new Promise(() => {}) : pause(clock, listTime).then(() => "1")),
       watch: (_version, visit) => new Promise(() => watchers.set(resource, visit)),
     });
     const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
@@ -233,6 +233,15 @@ describe("the writes of the Kubernetes sync", () => {
     apply(registration("k8s", { skipNodeUpdate: true, service: serviceFields("manual", { address: "10.0.0.9" }) }));
     await lead({ node_name: "k8s" });
     assert.deepEqual([addressesOf("web-shop"), addressesOf("manual")], [[], ["10.0.0.9"]]);
+  });
+
+  it("a new leader resyncs as soon as it has listed the objects, also if that happens during an eviction", async () => {
+    const { lead, deploy, addressesOf, pass } = setUp();
+    await lead({ shared_services: ["shop/evicted"] });
+    for (const name of ["evicted", "deleted"]) deploy(`shop/${name}`, ["10.0.0.1"]);
+    await pass(1000);
+    await lead({}, { listTime: 50 });
+    assert.deepEqual([addressesOf("evicted"), addressesOf("deleted-shop")], [[], []]);
   });
 
   it("the sync moves instances to a new name, and keeps them up to date under an invalid one", async () => {

@@ -2,6 +2,8 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { Archiver } from "../../../core/archive/archive.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
+import { decode, encode } from "../../../core/codec/msgpack.ts";
+import type { Call } from "../../../core/endpoints/dispatch/method.ts";
 import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { LastSnapshotTracker, type SuccessfulSnapshot } from "../../../plugins/snapshot-schedule/last-success.ts";
@@ -17,6 +19,7 @@ const minute = 60_000;
 const hour = 60 * minute;
 const noon = Date.UTC(2030, 0, 1, 12);
 const ours = "0a0a0a0a";
+const savedLine = "info saved a scheduled snapshot";
 const crypto = createCrypto();
 const gzipHeader = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0);
 
@@ -57,7 +60,7 @@ function server({ retain = 3, record = { cluster: ours, name: nameAt(11), at: no
   const clock = new VirtualClock();
   clock.wallOffset = noon + 10 * minute - clock.wall();
   const warnings = new RaisedWarnings();
-  const { logger, lines } = recordedLog("warn", "error");
+  const { logger, lines } = recordedLog("info", "warn", "error");
   const { metrics, values } = recordedMetrics();
   const files = new Map<string, Bytes>();
   const state = {
@@ -67,6 +70,7 @@ function server({ retain = 3, record = { cluster: ours, name: nameAt(11), at: no
     theirs: undefined as SuccessfulSnapshot | undefined,
     calls: [] as string[],
     unreleased: 0,
+    signalOfWrite: undefined as AbortSignal | undefined,
     afterWrite: (_name: string): unknown => undefined,
     beforeRemove: (_name: string): unknown => undefined,
     confirm: async (): Promise<void> => {},
@@ -87,10 +91,11 @@ function server({ retain = 3, record = { cluster: ours, name: nameAt(11), at: no
         return { content: await save(clock.wall()), release: () => state.unreleased-- };
       },
     },
-    async callServer(id: string, { method }: { method: string }) {
-      state.calls.push(`${id} ${method}`);
+    async callServer(id: string, call: Call<unknown>) {
+      state.calls.push(`${id} ${call.method}`);
       if (id === "a") throw new Error("no response");
-      return state.theirs;
+      const { cluster = "", name = "", at = 0 } = state.theirs ?? {};
+      return call.result(decode(encode({ Cluster: cluster, Name: name, At: at })));
     },
     async callLeader() {
       state.calls.push("leader");
@@ -102,7 +107,8 @@ function server({ retain = 3, record = { cluster: ours, name: nameAt(11), at: no
     async *read(name: string) {
       yield files.get(name)!;
     },
-    async write(name: string, content: AsyncIterable<Bytes>) {
+    async write(name: string, content: AsyncIterable<Bytes>, signal: AbortSignal) {
+      state.signalOfWrite = signal;
       files.set(name, await collect(content));
       await state.afterWrite(name);
     },
@@ -141,6 +147,19 @@ describe("scheduled snapshots", () => {
     const LastSuccess = { Name: nameAt(12), AgeSeconds: 2999 };
     assert.deepEqual(await schedule.status(), { Enabled: true, IntervalSeconds: 3600, LastSuccess, LastError: "" });
     assert.deepEqual(await namesAfter(1), [nameAt(12), nameAt(13)]);
+  });
+
+  it("the leader saves a snapshot at the very start of an interval, whenever it was elected", async () => {
+    const { clock, lines, lead, namesAfter } = server();
+    clock.skip(49.5 * minute);
+    await lead();
+    assert.deepEqual(
+      [await namesAfter(0.5 * minute), lines],
+      [
+        [nameAt(12), nameAt(13)],
+        [savedLine, savedLine],
+      ],
+    );
   });
 
   for (const end of ["follow", "stop"] as const)
@@ -232,13 +251,14 @@ describe("scheduled snapshots", () => {
     assert.deepEqual(values["snapshot_schedule.failures"], [1]);
   });
 
-  it("an attempt fails after 30 minutes, and a former leader reports no error", async () => {
+  it("an attempt is aborted after 30 minutes, and a former leader reports no error", async () => {
     const { state, schedule, warnings, lead, namesAfter, lastError } = server({ record: {} });
     state.afterWrite = () => new Promise(() => {});
     await lead();
     await namesAfter(30 * minute - 1);
-    assert.equal(await lastError(), "");
+    assert.deepEqual([await lastError(), state.signalOfWrite?.aborted], ["", false]);
     await namesAfter(1);
+    assert.equal(state.signalOfWrite?.aborted, true);
     schedule.start();
     await settle();
     assert.match(warnings.causes, /^None has succeeded. The last attempt failed: .* within 30 minutes/);
@@ -329,7 +349,7 @@ describe("the pruning of scheduled snapshots", () => {
     const { state, schedule, lines, plant, lead } = server({ retain: 1 });
     plant(nameAt(9), nameAt(10));
     state.beforeRemove = () => schedule.follow();
-    assert.deepEqual([await lead(), lines], [[nameAt(10), nameAt(12)], []]);
+    assert.deepEqual([await lead(), lines], [[nameAt(10), nameAt(12)], [savedLine]]);
   });
 });
 
@@ -356,6 +376,13 @@ describe("the record of the last scheduled snapshot", () => {
       state.theirs = { cluster: ours, name: "theirs", at };
       assert.equal((await schedule.status()).LastSuccess?.Name, expected);
     });
+
+  it("a server ignores another server's record whose ID could change the path of a file", async () => {
+    const { state, last } = server();
+    state.theirs = { cluster: "../../etc", name: "theirs", at: noon };
+    await last.collect();
+    assert.deepEqual(await last.get(), record);
+  });
 
   it("a follower without an ID asks the other servers for it", async () => {
     const { state, last, schedule } = server({ record: {} });

@@ -202,7 +202,7 @@ describe("ClusterHealthMonitor", () => {
     let lastContact = 400;
     const { clock, watch, values } = watchOver(async () => ({ ...well, lastContact }));
     const unknown = { healthy: false, failureTolerance: 0, servers: undefined };
-    assert.deepEqual(watch.current, unknown);
+    assert.deepEqual({ ...watch.current }, unknown);
     const start = clock.wall();
     watch.start();
     await settle();

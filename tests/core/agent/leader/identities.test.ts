@@ -158,8 +158,10 @@ describe("registrations that take an identity", () => {
   const { address } = member("C");
   const live: Scene = { nodes: "C", gossip: "C" };
   const ofAgent = { id: "C", address, nodeMeta: { "consul-network-segment": "" } };
-  const serviceOfAgent = (more: Partial<RegisterCommand> = {}) =>
-    registration(more.node ?? "C", { ...ofAgent, skipNodeUpdate: true, service: serviceFields("web"), checks: [], ...more });
+  const serviceOfAgent = (more: Partial<RegisterCommand> = {}): RegisterCommand => ({
+    ...registration("C", { ...ofAgent, skipNodeUpdate: true, service: serviceFields("web"), checks: [] }),
+    ...more,
+  });
   const ofLeader = (more: Partial<RegisterCommand>) =>
     serviceOfAgent({ service: undefined, nodeMeta: undefined, checks: [checkFields("serfHealth")], ...more });
   const stranger = { id: "x", address: elsewhere };

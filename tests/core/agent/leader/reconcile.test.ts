@@ -147,8 +147,11 @@ describe("member reconciliation", () => {
       members.push(client("a", 1));
       await establish();
       await reconciliation.one(client("a", 1, { status: before }));
+      const { lastIndex } = catalog;
       await reconciliation.one(client("a", 2));
       assert.deepEqual(health(), ["a passing 2"]);
+      // Only a healthy node must first lose its ID.
+      assert.equal(catalog.lastIndex - lastIndex, before === "alive" ? 2 : 1);
       // The agent's own description of its node stays.
       const said = catalog.apply(1000, registration("a", { id: idEndingIn(2) }));
       assert.equal(said.kind, "done");
