@@ -6,7 +6,7 @@ import { loadPluginCommands } from "../../../adapters/compose/plugin-commands.ts
 import type { PluginCommand } from "../../../adapters/plugin/mod.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import { FakeHost } from "../../support/fake-host.ts";
-import { assert, describe, it, itWithCleanup } from "../../support/harness.ts";
+import { assert, describe, it, itExceptOn, itWithCleanup } from "../../support/harness.ts";
 import { pluginFiles } from "../../support/plugin-files.ts";
 import { deferred, whenAborted } from "../../support/plugins.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
@@ -128,6 +128,19 @@ describe("the run of a plugin's command", () => {
     assert.match((await consul("", { run }, { ...env, CONSUL_NAMESPACE: "team" })).output, /do not support the namespaces/);
     assert.deepEqual(requests, [["/base/v1/kv/k", "t", "Basic YTpi"]]);
   });
+
+  itExceptOn(
+    { win32: "Node has no Unix sockets there" },
+    "the client of a plugin's command connects to a Unix socket",
+    async ({ after }) => {
+      await using files = pluginFiles({});
+      const server = createServer((_, response) => response.setHeader("Connection", "close").end("7"));
+      after(() => server.close());
+      await new Promise<void>((resolve) => server.listen(files.at("s"), resolve));
+      const run: PluginCommand["run"] = ({ consul }) => consul.request<number>("/v1/a");
+      assert.deepEqual(await consul(`-http-addr=unix://${files.at("s")}`, { run }), { code: 7, output: "" });
+    },
+  );
 
   it("CONSUL_CLI_PLUGINS loads only absolute paths and each plugin once, and a failure is only a warning", async () => {
     const source = (name: string) =>

@@ -1,4 +1,5 @@
 /** Who is blamed for an uncaught error, and where the console writes with `log_json`. */
+import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ConsulError } from "../../../adapters/client/errors.ts";
 import { exitAtUncaughtError, redirectConsole } from "../../../adapters/compose/loading/json-console.ts";
@@ -6,7 +7,7 @@ import { filesImportedBy } from "../../../adapters/compose/loading/ownership.ts"
 import { catchUncaught, stackFilesOf } from "../../../adapters/compose/loading/uncaught.ts";
 import { StatusTracker } from "../../../adapters/plugin/support/status.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import { AgentError, rejected } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { pluginFiles } from "../../support/plugin-files.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
@@ -42,13 +43,15 @@ function withHandlers<Result>(install: () => Result) {
   return { ...result, raise };
 }
 
-const agentFile = stackFilesOf(rejected("x"))[0]!;
+/** The file in which the handlers find themselves, if the program has source maps. */
+const sources = "/app/adapters/compose/loading/uncaught.ts";
+const agentFile = "/app/core/raft/raft.ts";
 
 function thrownIn(files: readonly string[], error: Error = new Error("x")): Error {
   return Object.assign(error, { stack: ["Error", ...files.map((file) => `    at run (${file}:1:2)`)].join("\n") });
 }
 
-async function agentWith(modules: Readonly<Record<string, string>>, objects: readonly string[] = []) {
+async function agentWith(modules: Readonly<Record<string, string>>, objects: readonly string[] = [], ownFile = sources) {
   let blamed: unknown;
   const logger: Logger = {
     log(_level, _message, fields) {
@@ -58,7 +61,9 @@ async function agentWith(modules: Readonly<Record<string, string>>, objects: rea
     child: () => logger,
   };
   const runtime = { clock: new VirtualClock(), logger };
-  const { installed, frames, raise } = withHandlers(() => catchUncaught(runtime as never));
+  const { installed, frames, raise } = withHandlers(() =>
+    replacing(Error, { prepareStackTrace: () => thrownIn([ownFile], {} as Error).stack }, () => catchUncaught(runtime as never)),
+  );
   const statuses = Object.entries(modules).map(([name, source]) => new StatusTracker({ name, source }, runtime));
   for (const status of statuses) await installed.addModule(status);
   for (const name of objects) installed.addObject(new StatusTracker({ name, source: "program" }, runtime));
@@ -93,16 +98,25 @@ describe("uncaught errors", () => {
       assert.equal(outcomeOf(thrownIn([agentFile], new Error(message))), "exit");
   });
 
+  for (const [program, ownFile, file, expected] of [
+    ["with source maps", sources, agentFile, "exit"],
+    ["with source maps", sources, "/app/node_modules/hono/hono.js", "exit"],
+    ["with source maps", sources, "/app/mine/core/a.ts", "own"],
+    ["with source maps", sources, "/own/core/a.ts", "own"],
+    ["in chunks", "/app/chunks/a.js", "/app/chunks/b.js", "exit"],
+    ["in chunks", "/app/chunks/a.js", "/app/main.js", "own"],
+    ["in one bundle with its plugin", "/app/main.js", "/app/main.js", "own"],
+  ] as const)
+    it(`a program ${program} ${expected === "exit" ? "exits" : "blames its plugin"} for an uncaught error in ${file}`, async () => {
+      const { outcomeOf } = await agentWith({}, ["own"], ownFile);
+      assert.equal(outcomeOf(thrownIn([ownFile, file])), expected);
+    });
+
   it("stackFilesOf reads the frames of Node, Bun and Deno, and leaves out those of the runtime", () => {
-    const frames = [
-      `async ${pathToFileURL(agentFile)}:10:22`,
-      "A.b [as c] (/my dir/a.ts:31)",
-      "/b/node:.js:1:2",
-      "x (<anonymous>)",
-    ];
+    const frames = [`async ${pathToFileURL("a.js")}:10:22`, "A.b [as c] (/my dir/a.ts:31)", "/b/node:.js:1:2", "x (<anonymous>)"];
     const ofRuntime = ["node:fs", "ext:core", "internal:x", "native", "unknown"].map((file) => `f (${file}:1:1)`);
     const stack = ["Error: thrown at /message.js:1:1", ...[...frames, ...ofRuntime].map((frame) => `    at ${frame}`)].join("\n");
-    assert.deepEqual(stackFilesOf({ stack }), [agentFile, "/my dir/a.ts", "/b/node:.js"]);
+    assert.deepEqual(stackFilesOf({ stack }), [resolve("a.js"), "/my dir/a.ts", "/b/node:.js"]);
     assert.deepEqual([stackFilesOf({}), stackFilesOf(undefined)], [[], []]);
   });
 

@@ -185,6 +185,12 @@ describe("the safeguards of a plugin's check type", () => {
     assert.equal(await type.validate?.(check), undefined);
   });
 
+  it("a critical result is the service's, and no error of the plugin", async () => {
+    const context = setUp(() => ({ status: "critical", output: "down" }));
+    const outcome = await typeOf(context).run(checkDefinition(probe), limits());
+    assert.deepEqual([outcome, context.status.current().errorCount], [{ status: "critical", output: "down", certain: false }, 0]);
+  });
+
   it("a check that is removed before its run or during its validation does not run", async () => {
     const given = limits();
     const context = setUp(pass, { settings: { parse: () => given.cancel.abort() } });

@@ -1,10 +1,14 @@
 /** Which calls a plugin's client repeats, and for how long. */
+
+import { ConsulError } from "../../../adapters/client/errors.ts";
 import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
 import { internalsOf } from "../../../adapters/plugin/unstable.ts";
 import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
+import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { dialPrefix, noKnownServersMessage } from "../../../core/types/errors.ts";
-import { notRunningMessage } from "../../../plugins/http/route.ts";
+import { httpRoutes, notRunningMessage } from "../../../plugins/http/route.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { whenAborted } from "../../support/plugins.ts";
 import { hosted } from "./hosted.ts";
 
 const unknownToken = unknownTokenError().message;
@@ -132,4 +136,45 @@ describe("a plugin's client", () => {
     for (let count = 0; count < 4096; count++) void call();
     assert.equal(await call(), "unavailable");
   });
+});
+
+describe("the caller client of a route", () => {
+  const throwing = (code: "invalid" | "unavailable") => () => Promise.reject(new ConsulError(code, "no"));
+  for (const [failure, respond, expected] of [
+    ["a response with 400", () => new Response("no", { status: 400 }), 400],
+    ["a response with 429", () => new Response("no", { status: 429 }), 429],
+    ["an invalid request", throwing("invalid"), 400],
+    ["an agent that is unavailable", throwing("unavailable"), 503],
+  ] as const)
+    it(`a route that lets the failure of ${failure} pass responds with ${expected}`, async () => {
+      const { host, api, start, pass, status } = await hosted(({ addRoute }) =>
+        addRoute({ path: "/v1/own", handler: async (_, { caller }) => Response.json(await caller.kv.put("a", "b")) }),
+      );
+      api.respond = respond;
+      await start();
+      const headers = { header: () => undefined, headers: () => [], query: new URLSearchParams() };
+      const request = {
+        method: "GET",
+        path: "/v1/own",
+        target: "/v1/own",
+        rest: "",
+        from: { host: "" },
+        cancel: new CancelSource(),
+      };
+      const response = host.extensions(httpRoutes)[0]?.handle({ ...request, ...headers } as never) as Promise<Response>;
+      await pass(10_000);
+      assert.deepEqual([(await response).status, status().errorCount], [expected, 0]);
+    });
+});
+
+it("a lock that a plugin leaves in the background causes no unhandled rejection when the plugin stops", async () => {
+  const { context, api, start, stop, pass } = await hosted(() => {});
+  api.respond = ({ signal }) => whenAborted(signal).then(() => Promise.reject(signal.reason));
+  await start();
+  // The test runner fails this test at an unhandled rejection.
+  const lock = context.consul.lock("a", () => {});
+  await pass(0);
+  await stop();
+  await pass(5000);
+  await assert.rejects(lock, { code: "closed" });
 });

@@ -9,6 +9,7 @@ import { auditListeners, metricSinks } from "../../../core/plugin/plugin.ts";
 import { leaderRoutines, type SnapshotTarget, snapshotTargets } from "../../../core/plugin/server.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { dnsZones } from "../../../plugins/dns/extension.ts";
+import { httpRoutes } from "../../../plugins/http/route.ts";
 import { member } from "../../core/agent/described.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { deferred, whenAborted } from "../../support/plugins.ts";
@@ -224,13 +225,13 @@ describe("the tasks of a plugin", () => {
     const plugin = await hosted(({ addTask }) =>
       addTask(async () => {
         starts.push(plugin.clock.monotonic() / 1000);
-        if (starts.length === 4) await new Promise<void>((resolve) => void plugin.clock.after(61_000, resolve));
+        plugin.clock.skip([0, 0, 60_000, 61_000][starts.length - 1] ?? 0);
         if (starts.length < 5) await fail();
       }),
     );
     await plugin.start();
     await plugin.pass(200_000);
-    assert.deepEqual([starts, plugin.host.extensions(leaderRoutines)], [[0, 1, 3, 7, 69], []]);
+    assert.deepEqual([starts, plugin.host.extensions(leaderRoutines)], [[0, 1, 3, 67, 129], []]);
   });
 
   it("each method of a plugin's leader routine is called, and delays the leader by at most 5s", async () => {
@@ -355,6 +356,26 @@ describe("the listeners and sinks of a plugin", () => {
     minimal.onError?.("ignored");
     assert.ok(!("help" in minimal || "keys" in minimal));
   });
+});
+
+describe("the routes of a plugin that does not run", () => {
+  for (const [start, text] of [
+    [never, "is still starting"],
+    [fail, "has failed"],
+  ] as const)
+    it(`a route responds with 503 and says that its plugin ${text}`, async () => {
+      const { host, pass } = await running(({ addRoute }) => {
+        addRoute({ path: "/v1/own", handler: fail });
+        return { start };
+      });
+      const pending = host.extensions(httpRoutes)[0]?.handle({ rest: "" } as never) as Promise<Response>;
+      await pass(5000);
+      const response = await pending;
+      assert.deepEqual(
+        [response.status, await response.text()],
+        [503, `The plugin "subject" ${text}. The agent's log has the reason.`],
+      );
+    });
 });
 
 describe("the warnings of a plugin", () => {

@@ -121,10 +121,15 @@ describe("a plugin's route", () => {
     });
 
   it("a route that streams text instead of bytes fails its response, and the agent keeps serving", async () => {
-    const handler = () => new Response(new ReadableStream({ start: (controller) => controller.enqueue("text") }));
+    const ended = deferred<unknown>();
+    const handler = ({ signal }: Request) => {
+      ended.resolve(whenAborted(signal));
+      return new Response(new ReadableStream({ start: (controller) => controller.enqueue("text") }));
+    };
     await using agent = await agentServing({ handler }, { listen: "random" });
     await assert.rejects(fetch(`${agent.url}/v1/own/`).then((response) => response.text()));
     assert.match(statusOf(agent).lastError!.message, /must be Uint8Arrays/);
+    await ended.promise;
     assert.equal((await agent.fetch("/v1/status/leader")).status, 200);
   });
 
@@ -158,6 +163,18 @@ describe("a plugin's route", () => {
     await (await agent.fetch("/v1/own/endless")).body?.cancel();
     await Promise.all(signals.map(whenAborted));
     assert.deepEqual([cancelled, statusOf(agent).errorCount], [["HEAD", "GET"], 0]);
+  });
+
+  it("a route's signal is aborted when its body fails, even if nobody reads that body", async () => {
+    const ended = deferred<unknown>();
+    const handler = ({ signal }: Request) => {
+      ended.resolve(whenAborted(signal));
+      return new Response(new ReadableStream({ start: (controller) => controller.error(new Error("broken")) }));
+    };
+    await using agent = await agentServing({ handler });
+    await agent.fetch("/v1/own/");
+    await ended.promise;
+    assert.equal(statusOf(agent).lastError?.message, "failed in the route /v1/own/: broken");
   });
 
   it("a route that fails because its plugin stops responds with 503, and that is no error of the plugin", async () => {

@@ -11,6 +11,7 @@ import { recordedLog } from "../../support/recorded-telemetry.ts";
 
 const silent: Logger = { log: () => {}, enabled: () => false, child: () => silent };
 const runtime = { name: "test", logger: silent, crypto: {} } as unknown as Runtime;
+const invalid = (message: RegExp) => ({ code: "config-invalid", message });
 
 function host(plugins: readonly AnyPlugin[], sections: Record<string, unknown> = {}, more: object = {}): PluginHost {
   return new PluginHost({
@@ -65,15 +66,15 @@ describe("the plugin host", () => {
   it("PluginHost rejects a plugin that needs a capability that the runtime lacks", () => {
     assert.throws(
       () => host([{ kind: "internal", name: "dns", needs: ["crypto", "datagrams"], setup: () => {} }]),
-      /Plugin "dns" needs datagrams, which the runtime "test" does not have/,
+      invalid(/Plugin "dns" needs datagrams, which the runtime "test" does not have/),
     );
   });
 
   it("PluginHost rejects unknown or circular dependencies and duplicate plugin names", () => {
     const plugin = (name: string, after: string[]): InternalPlugin => ({ kind: "internal", name, after, setup: () => {} });
-    assert.throws(() => host([plugin("a", ["b"])]), /"a" must start after "b", which is not among/);
-    assert.throws(() => host([plugin("a", ["b"]), plugin("b", ["a"])]), /a after b after a/);
-    assert.throws(() => host([plugin("a", []), plugin("a", [])]), /Two plugins are named "a"/);
+    assert.throws(() => host([plugin("a", ["b"])]), invalid(/"a" must start after "b", which is not among/));
+    assert.throws(() => host([plugin("a", ["b"]), plugin("b", ["a"])]), invalid(/: a after b after a$/));
+    assert.throws(() => host([plugin("a", []), plugin("a", [])]), invalid(/Two plugins are named "a"/));
   });
 
   it("PluginHost gives a plugin its configuration section, parsed by the plugin's schema", async () => {
