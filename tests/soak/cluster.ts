@@ -4,8 +4,9 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { type TestAuthority, testAuthority } from "../support/certificates.ts";
+import { builtExecutable } from "../support/executable.ts";
 import { claimPortRange } from "../support/port-range.ts";
-import { RunningAgent, root } from "../support/program.ts";
+import { consulPath, RunningAgent, root } from "../support/program.ts";
 import { verifyAll } from "../support/tls-files.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { httpsPort, managementSecret, withClient } from "./client.ts";
@@ -25,7 +26,7 @@ const members = [
 export const heapPort = 8599;
 
 type Member = (typeof members)[number] & {
-  /** Such as "dc1-server-bun". */
+  /** Such as "dc1-server-bun", or "dc1-server-2-bun" if all agents run the same executable. */
   readonly name: string;
   readonly address: string;
   /** Has the configuration, the certificates, the log and the subfolder `data`. */
@@ -35,11 +36,22 @@ type Member = (typeof members)[number] & {
 
 export type Agent = Member & { readonly process: RunningAgent; readonly secureContext: SecureContext };
 
-/** Resolves when every agent can use both datacenters. The agents end with this process. */
-export async function startCluster(folder: string): Promise<readonly Agent[]> {
+/**
+ * Resolves when every agent can use both datacenters. The agents end with this process.
+ *
+ * @param executable A released executable for all agents. By default, the agents on Bun run the
+ * executable that is built from this clone, and the others run `scripts/consul`.
+ */
+export async function startCluster(folder: string, executable: string | undefined): Promise<readonly Agent[]> {
   const [{ network }, authority] = await Promise.all([claimPortRange(), testAuthority()]);
+  const commands = {
+    node: executable ?? consulPath,
+    bun: executable ?? (await builtExecutable()),
+    deno: executable ?? consulPath,
+  };
   const all = members.map((member, at) => {
-    const name = `${member.datacenter}-${member.role}-${member.runtime}`;
+    const suffix = executable === undefined ? member.runtime : `${at + 1}-bun`;
+    const name = `${member.datacenter}-${member.role}-${suffix}`;
     return { ...member, name, address: `${network}.0.${at + 1}`, folder: join(folder, name), authority };
   });
   const encrypt = createGossipKey();
@@ -52,6 +64,7 @@ export async function startCluster(folder: string): Promise<readonly Agent[]> {
     writeFileSync(join(member.folder, "agent.json"), JSON.stringify({ ...configuration(member, all), encrypt }, null, 2));
     await writeCertificate(member);
     const process = await RunningAgent.start({
+      command: commands[member.runtime],
       address: member.address,
       cwd: member.folder,
       args: ["-config-file=agent.json"],

@@ -1,8 +1,10 @@
 /**
- * Answers each connection with the size of the agent's heap, because the three runtimes have no
- * inspector in common.
+ * Measures the agent's heap for the soak test, because the three runtimes have no inspector in
+ * common. A connection sends one command, and receives the size of the heap after a collection.
+ * The command is "measure", or "save FILE" to write a heap snapshot first.
  */
 import { createServer, type ListenOptions } from "node:net";
+import { writeHeapSnapshot } from "node:v8";
 import { v8Memory } from "../../adapters/node-api/system/memory.ts";
 
 declare const Bun: { gc(isSynchronous: true): number } | undefined;
@@ -20,5 +22,12 @@ function heapAfterCollection(): number {
 export const name = "heap";
 
 export function setup(context: { readonly config: ListenOptions }): void {
-  createServer((socket) => socket.end(String(heapAfterCollection()))).listen({ ...context.config });
+  const server = createServer((socket) => {
+    socket.once("data", (command) => {
+      const [verb, file] = command.toString().split(" ");
+      if (verb === "save") writeHeapSnapshot(file);
+      socket.end(String(heapAfterCollection()));
+    });
+  });
+  server.listen({ ...context.config });
 }

@@ -1,7 +1,8 @@
 /** Judges a run by its files. */
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { agentsOf, judgedMinutesMin, judgeGrowth, minutesOf, resources, type Trend } from "./growth.ts";
+import { describeHeapGrowth } from "./heap-snapshots.ts";
 import { plotSamples } from "./plot.ts";
 import { readRecords } from "./records.ts";
 
@@ -22,9 +23,19 @@ export function reportRun(folder: string): { readonly text: string; readonly has
   const paragraphs = [
     `${Math.round(minutesOf(samples))} minutes: ${totals.map(([name, count]) => `${count} ${name}`).join(", ")}.`,
     ...(trends.length === 0 ? [] : [formatTable(agentsOf(samples), trends)]),
+    ...compareHeapSnapshots(folder, agentsOf(samples)),
     `${hasPassed ? "PASSED" : "FAILED"}: ${failures.length} failures; ${growth}.`,
   ];
   return { text: paragraphs.join("\n\n"), hasPassed };
+}
+
+/** Returns a paragraph for each agent that has written at least two heap snapshots. */
+function compareHeapSnapshots(folder: string, agents: readonly string[]): string[] {
+  return agents.flatMap((agent) => {
+    const agentFolder = join(folder, agent);
+    const growth = existsSync(agentFolder) ? describeHeapGrowth(agentFolder) : undefined;
+    return growth === undefined ? [] : [`The heap of ${agent}, ${growth}.`];
+  });
 }
 
 function formatTable(agents: readonly string[], trends: readonly Trend[]): string {

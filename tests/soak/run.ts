@@ -13,6 +13,7 @@ import { run } from "../support/system.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { countResponses } from "./client.ts";
 import { type Agent, heapPort, startCluster } from "./cluster.ts";
+import { snapshotFileName } from "./heap-snapshots.ts";
 import { appendRecord, type Sample } from "./records.ts";
 import { churn, rotateCertificate, rotateGossipKey, transferLeadership, watch } from "./workload.ts";
 
@@ -26,11 +27,19 @@ export interface RunOptions {
   readonly folder: string;
   readonly minutes: number;
   readonly roundsPerSecond: number;
+  /** The executable that all agents run. */
+  readonly executable: string | undefined;
+  /** How many heap snapshots each agent writes, at even intervals. */
+  readonly heapSnapshots: number;
 }
 
-export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions): Promise<void> {
-  const agents = await startCluster(folder);
+export async function runSoak(options: RunOptions): Promise<void> {
+  const { folder, roundsPerSecond, heapSnapshots } = options;
+  const agents = await startCluster(folder, options.executable);
   const began = performance.now();
+  // Writing a heap snapshot stops an agent for seconds, so the workload pauses after each period.
+  const periods = Math.max(1, heapSnapshots);
+  const minutes = options.minutes / periods;
   const seconds = minutes * 60;
   const totals: Record<string, number> = {};
 
@@ -67,17 +76,24 @@ export async function runSoak({ folder, minutes, roundsPerSecond }: RunOptions):
   // factor with the nine agents. So each act meets the batches of every agent, and an agent gets
   // its certificate during its own batch.
   const everyEighth = agents.map((_, at) => agents[(8 * at) % agents.length] as Agent);
-  await Promise.all([
-    inTurns((roundsPerSecond * 60) / roundsPerBatch, agents, async (agent) => {
-      // Before its batch, the agent should have closed the connections of the previous one.
-      await attempt("samples", agent, sample);
-      await Promise.all(Array.from({ length: roundsPerBatch }, () => attempt("rounds", agent, churn)));
-    }),
-    repeat("leadership transfers", 60 / 50, within("dc1"), transferLeadership),
-    repeat("leadership transfers", 60 / 50, within("dc2"), transferLeadership),
-    repeat("certificate rotations", 60 / 40, everyEighth, rotateCertificate),
-    repeat("gossip key rotations", 60 / 200, servers, rotateGossipKey),
-  ]);
+  const runWorkload = () =>
+    Promise.all([
+      inTurns((roundsPerSecond * 60) / roundsPerBatch, agents, async (agent) => {
+        // Before its batch, the agent should have closed the connections of the previous one.
+        await attempt("samples", agent, sample);
+        await Promise.all(Array.from({ length: roundsPerBatch }, () => attempt("rounds", agent, churn)));
+      }),
+      repeat("leadership transfers", 60 / 50, within("dc1"), transferLeadership),
+      repeat("leadership transfers", 60 / 50, within("dc2"), transferLeadership),
+      repeat("certificate rotations", 60 / 40, everyEighth, rotateCertificate),
+      repeat("gossip key rotations", 60 / 200, servers, rotateGossipKey),
+    ]);
+  for (let period = 1; period <= periods; period++) {
+    await runWorkload();
+    if (heapSnapshots === 0) continue;
+    const command = `save ${snapshotFileName(Math.round(period * minutes))}`;
+    for (const agent of agents) await attempt("heap snapshots", agent, () => callHeapPlugin(agent, command));
+  }
   for (const agent of agents) await attempt("samples", agent, sample);
 }
 
@@ -90,6 +106,13 @@ async function measure(agent: Agent, minute: number): Promise<Sample> {
     resident: memoryOf(pid) / 1024,
     descriptors: readdirSync(`/proc/${pid}/fd`).length,
     disk: Number.parseInt((await run("du", ["-sk", join(agent.folder, "data")])).stdout, 10) / 1024,
-    heap: Number(await text(connect({ host: agent.address, port: heapPort, signal: AbortSignal.timeout(waitLimit) }))) / 2 ** 20,
+    heap: (await callHeapPlugin(agent, "measure")) / 2 ** 20,
   };
+}
+
+/** Sends a command to heap-plugin.ts. Resolves with the size of the heap in bytes. */
+async function callHeapPlugin(agent: Agent, command: string): Promise<number> {
+  const socket = connect({ host: agent.address, port: heapPort, signal: AbortSignal.timeout(waitLimit) });
+  socket.write(command);
+  return Number(await text(socket));
 }

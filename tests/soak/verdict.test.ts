@@ -1,9 +1,10 @@
 /** The soak test's verdict on made-up runs with planted leaks. */
-import { appendFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/system.ts";
 import { judgeGrowth, type Trend } from "./growth.ts";
+import { type HeapSnapshot, snapshotFileName } from "./heap-snapshots.ts";
 import { appendRecord, type Sample } from "./records.ts";
 import { reportRun } from "./report.ts";
 
@@ -33,6 +34,17 @@ function folderWith(samples: readonly Sample[]): string {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "samples.jsonl"), samples.map((sample) => `${JSON.stringify(sample)}\n`).join(""));
   return folder;
+}
+
+/** A heap with 1 KiB of compiled code, and this many sessions of 2 KiB. */
+function heapWithSessions(count: number): HeapSnapshot {
+  const code = [1, 0, 1024];
+  const session = [0, 1, 2048];
+  return {
+    snapshot: { meta: { node_fields: ["type", "name", "self_size"], node_types: [["object", "code"]] } },
+    nodes: [code, ...Array.from({ length: count }, () => session)].flat(),
+    strings: ["apply", "Session"],
+  };
 }
 
 describe("the soak test's verdict", () => {
@@ -68,6 +80,16 @@ describe("the soak test's verdict", () => {
     const folder = folderWith(withLeak("heap", (minute) => minute / 10, 75));
     appendFileSync(join(folder, "samples.jsonl"), '{"minute":75.5,"ag');
     assert.match(reportRun(folder).text, /^75 minutes.*FAILED: 0 failures; 1 of 8 series grow/s);
+  });
+
+  it("the soak test names the class that grew between an agent's first and last heap snapshot", () => {
+    const folder = folderWith(healthyRun());
+    const agentFolder = join(folder, "dc1-server-bun");
+    mkdirSync(agentFolder);
+    for (const minute of [30, 60, 120])
+      writeFileSync(join(agentFolder, snapshotFileName(minute)), JSON.stringify(heapWithSessions(minute)));
+    const expected = "The heap of dc1-server-bun, minute 30 → 120: +180 KiB in total; Session +180 KiB (+90 objects).";
+    assert.ok(reportRun(folder).text.split("\n").includes(expected));
   });
 
   it("the soak test says that it has not judged the growth of a short run", () => {
