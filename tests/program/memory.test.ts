@@ -42,11 +42,7 @@ describe("a server whose memory is full", () => {
       let count = 0;
       while (count < writesMax && (await write(server, count)).status === 200) count++;
       assert.ok(count > 20, `only ${count} writes fit`);
-      // Bun updates the size of its heap only at a collection. If the figure falls just below the
-      // limit again, writes are accepted until the next one.
-      const countMax = process.env["CONSUL_RUNTIME"] === "bun" ? count * 1.5 : count;
-      let refused = await write(client, count);
-      while (refused.status === 200 && ++count < countMax) refused = await write(client, count);
+      const refused = await write(client, count);
       assert.deepEqual([refused.status, /Insufficient memory on the leader: .* Delete keys/.test(refused.body)], [507, true]);
       await server.said(/memory is over 85 % full/);
       await client.stop();

@@ -6,6 +6,9 @@
  * A runtime reports only how much memory is in use, garbage included. That is an upper bound of the
  * live data. So a low figure is believed at once, and a high one only after a full collection.
  * Collections stop the thread, so they are forced only where the figure decides something.
+ *
+ * Bun updates its figure only when it collects garbage. So near the limit, a figure that has not
+ * changed since the last measurement says nothing about the writes in between.
  */
 
 import { countedSizes, inMebibytes } from "../../api/requirements.ts";
@@ -85,6 +88,8 @@ export class MemoryBudget {
   #unmeasured = 0;
   /** An upper bound of how much ACL changes have grown the data since it became full. */
   #aclGrown = 0;
+  /** The total that the runtime reported at the last measurement or collection. */
+  #reportedBytes = 0;
   #mayHaveShrunk = false;
   /** Whether the last collection left no memory to borrow. */
   #isProcessFull = false;
@@ -221,18 +226,24 @@ export class MemoryBudget {
    */
   #measure(): number {
     this.#unmeasured = 0;
+    const previousBytes = this.#reportedBytes;
     const used = this.#used();
+    const isStale = this.#reportedBytes === previousBytes;
     const share = shareOf(used, this.#budget);
     const live = shareOf(this.#live, this.#budget);
-    if (share < warningShare || share <= live) {
+    const isLow = share < warningShare && (!isStale || live < warningShare);
+    if (isLow || (!isStale && share <= live)) {
       this.#live = used;
       this.#isProcessFull &&= share >= warningShare;
       this.#grown = 0;
       return share;
     }
     const grown = this.#grown / this.#least;
-    const mayHaveCrossed = live < fullShare && share >= fullShare && live + grown >= fullShare && grown >= stepShare;
-    if (!mayHaveCrossed && !(share >= collectionShare && share - live >= warningShare && this.#mayCollect())) return share;
+    const hasGrownEnough = live < fullShare && live + grown >= fullShare && grown >= stepShare;
+    const mayHaveBecomeFull = hasGrownEnough && (share >= fullShare || isStale);
+    const hasMuchGarbage = share >= collectionShare && share - live >= warningShare;
+    const needsCollection = mayHaveBecomeFull || (hasMuchGarbage && this.#mayCollect());
+    if (!needsCollection) return share;
     this.#collect();
     return shareOf(this.#live, this.#budget);
   }
@@ -286,9 +297,11 @@ export class MemoryBudget {
     this.#log();
   }
 
+  /** Asks the runtime, and returns the part of the memory in use that counts as data. */
   #used(): MemorySizes {
     const { memory, catalog, logBytes, connectionBytes } = this.#options;
     const { heap, total } = (memory as Memory).used();
+    this.#reportedBytes = total;
     const withoutLog = Math.max(0, total - logBytes());
     // Connections are charged more than they use, and the excess must not hide the catalog.
     const data = Math.max(withoutLog - connectionBytes(), Math.min(withoutLog, catalog.estimatedSnapshotBytes));

@@ -22,19 +22,29 @@ const remove: Command = { kind: "kv", op: { op: "delete", key: "a" }, now: 0 };
 const web = (status: string, output: string) =>
   registration("n", { service: serviceFields("web"), checks: [checkFields("ping", { serviceId: "web", status, output })] });
 
-/** A container of 300 MiB, of which the data may take 100. Sizes are in MiB. */
-function server() {
+/**
+ * A container of 300 MiB, of which the data may take 100. Sizes are in MiB. With
+ * `updatesAtCollection`, the runtime reports what was in use after its last collection, as Bun does.
+ */
+function server({ updatesAtCollection = false } = {}) {
   const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0, youngCollections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
   const cacheBudget = new CacheBudget({ clock: { monotonic: () => state.now } });
   cacheBudget.start();
   const cache = new LruCache<number, string>(1000, { budget: cacheBudget, onEvicted: () => state.garbage++ });
+  const usedBytes = () => (state.live + state.garbage + state.log + state.connections) * mebibyte + cache.bytes;
+  let bytesAtCollection = usedBytes();
+  const collect = () => {
+    state.garbage = 0;
+    state.collections++;
+    bytesAtCollection = usedBytes();
+  };
   const budget = new MemoryBudget({
     memory: {
       limits: () => ({ heap: Number.POSITIVE_INFINITY, total: 300 * mebibyte }),
-      used: () => ({ heap: 0, total: (state.live + state.garbage + state.log + state.connections) * mebibyte + cache.bytes }),
-      collect: () => Object.assign(state, { garbage: 0, collections: state.collections + 1 }),
+      used: () => ({ heap: 0, total: updatesAtCollection ? bytesAtCollection : usedBytes() }),
+      collect,
       collectYoung: () => state.youngCollections++,
     },
     clock: { monotonic: () => state.now },
@@ -49,7 +59,7 @@ function server() {
     state.now += millis;
     budget.emitMetrics();
   };
-  return { cache, state, levels, catalog, budget, tickAfter };
+  return { cache, state, levels, catalog, budget, collect, tickAfter };
 }
 
 describe("MemoryBudget", () => {
@@ -120,6 +130,27 @@ describe("MemoryBudget", () => {
     Object.assign(state, { live: 46, overcharged: 40 });
     tickAfter(2000);
     assert.throws(() => budget.admit(put("a", ""), 10), { code: "insufficient-memory" });
+  });
+
+  it("a full MemoryBudget stays full while a request arrives that the runtime's figure does not include yet", () => {
+    const { state, budget, collect, tickAfter } = server({ updatesAtCollection: true });
+    state.live = 86;
+    collect();
+    tickAfter(2000);
+    state.connections = 2;
+    assert.throws(() => budget.admit(put("a", ""), mebibyte), { code: "insufficient-memory" });
+  });
+
+  it("MemoryBudget rejects writes at 85% even if the runtime updates its figure only at a collection", () => {
+    const { state, budget, collect, tickAfter } = server({ updatesAtCollection: true });
+    state.live = 75;
+    collect();
+    tickAfter(2000);
+    const fill = () => {
+      for (; state.live < 120; state.live++, state.log++) budget.admit(put(`${state.live}`, ""), mebibyte);
+    };
+    assert.throws(fill, { code: "insufficient-memory" });
+    assert.equal(state.live, 85);
   });
 
   it("MemoryBudget evicts cached entries instead of rejecting a write, and keeps them while there is room", () => {
