@@ -54,13 +54,18 @@ function install(wine: Wine, config: object): void {
 /** Starts an agent with a check of each facility, and the programs that it talks to. */
 async function startAgent(wine: Wine, runtime: readonly [string, ...string[]]) {
   const [http, server, serf_lan, https, backup] = await freePorts(5);
-  const checks = [
-    // Under Wine, Deno sometimes panics on a connection to a named pipe.
-    ...(runtime[0] === "deno" ? [] : [{ name: "docker", docker_container_id: "web", args: ["true"] }]),
-    { name: "https", http: `https://127.0.0.1:${https}` },
+  const checksWithPipes = [
+    { name: "docker", docker_container_id: "web", args: ["true"] },
     { name: "running", os_service: "Eventlog" },
     { name: "stopped", os_service: "Spooler" },
-  ].map((check) => ({ ...check, interval: "1s" }));
+  ];
+  // The guide for Windows tells users of Deno to avoid these checks, because Deno 2.9 can panic
+  // when a pipe closes (https://github.com/tokio-rs/mio/issues/1819).
+  const usesPipes = runtime[0] !== "deno";
+  const checks = [{ name: "https", http: `https://127.0.0.1:${https}` }, ...(usesPipes ? checksWithPipes : [])].map((check) => ({
+    ...check,
+    interval: "1s",
+  }));
   install(wine, {
     ...{ server: true, bootstrap: true, bind_addr: "127.0.0.1", data_dir: "C:\\data", ui_config: { dir: "C:\\ui" } },
     ...{ log_file: "C:\\logs\\", log_rotate_bytes: 100, log_rotate_max_files: 2, enable_local_script_checks: true },
@@ -70,16 +75,19 @@ async function startAgent(wine: Wine, runtime: readonly [string, ...string[]]) {
   const consul = [...runtime, `C:\\dist\\consul-${runtime[0]}.mjs`] as const;
   wine.start(["node", "neighbours.cjs", String(https), String(backup)]);
   const agent = wine.start([...consul, "agent", "-config-dir=C:\\my config\\"]);
-  return { agent, consul, checks, http, backup };
+  return { agent, consul, usesPipes, http, backup };
 }
 
 async function assertFacilitiesWork(wine: Wine, started: Awaited<ReturnType<typeof startAgent>>): Promise<void> {
-  const { agent, consul, checks, http, backup } = started;
+  const { agent, consul, usesPipes, http, backup } = started;
   const send = async (path: string, init?: RequestInit) => (await fetch(`http://127.0.0.1:${http}${path}`, init)).text();
 
+  const passingChecks = usesPipes ? ["serfHealth", "https", "docker", "running"] : ["serfHealth", "https"];
+  const hasExpectedResults = (found: string): boolean =>
+    found.match(/"passing"/g)?.length === passingChecks.length && (!usesPipes || found.includes("service status: Stopped"));
   await waitFor(
     () => send("/v1/health/state/any").catch(String),
-    (found) => found.match(/"passing"/g)?.length === checks.length && found.includes("service status: Stopped"),
+    hasExpectedResults,
     (found) => `${found}\n${agent.output()}`,
   );
   const { Host, Memory, CPU } = JSON.parse(await send("/v1/agent/host"));
@@ -99,26 +107,11 @@ async function assertFacilitiesWork(wine: Wine, started: Awaited<ReturnType<type
   assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
 }
 
-/**
- * Under Wine, Deno 2.9 panics on the output of about one child process in 250, in any program
- * (https://github.com/tokio-rs/mio/issues/1819). No other failure gets another attempt.
- */
-const denoPipePanic = /panicked at .*\\mio-.*\\named_pipe\.rs/;
-const attemptsMax = 3;
-
 describe("an agent under Wine", needsWine, () => {
   for (const runtime of [["node"], ["bun"], ["deno", "run", "--allow-all"]] as const)
     itWithCleanup(`an agent on ${runtime[0]} uses the facilities of Windows`, async (test) => {
-      for (let attempt = 1; ; attempt++) {
-        const wine = new Wine();
-        test.after(() => wine.stop());
-        const started = await startAgent(wine, runtime);
-        try {
-          return await assertFacilitiesWork(wine, started);
-        } catch (error) {
-          if (attempt === attemptsMax || !denoPipePanic.test(started.agent.output())) throw error;
-          console.log(`KNOWN FAILURE: Deno panicked on a pipe in attempt ${attempt}`);
-        }
-      }
+      const wine = new Wine();
+      test.after(() => wine.stop());
+      await assertFacilitiesWork(wine, await startAgent(wine, runtime));
     });
 });
