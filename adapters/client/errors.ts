@@ -1,4 +1,4 @@
-const brand = Symbol.for("proconsul.ConsulError");
+import { brandClass } from "../../core/types/brand.ts";
 
 /** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {
@@ -24,15 +24,7 @@ export class ConsulError extends Error {
   }
 }
 
-// `import` and `require` each load a class of their own, and `instanceof` must hold for both.
-Object.defineProperty(ConsulError.prototype, brand, { value: true });
-Object.defineProperty(ConsulError, Symbol.hasInstance, {
-  value(this: typeof ConsulError, value: object): boolean {
-    if (this === ConsulError) return brand in Object(value);
-    // A subclass inherits this method, and needs the ordinary test.
-    return Object.prototype.isPrototypeOf.call(this.prototype, value);
-  },
-});
+brandClass(ConsulError, "proconsul.ConsulError");
 
 /** Says whether a later attempt, or another agent, may succeed. */
 export function isTemporary(error: unknown): boolean {

@@ -6,6 +6,8 @@
  * must never continue.
  */
 
+import { brandClass } from "./brand.ts";
+
 /** The kind of an {@link AgentError}. Codes are stable, so match on them and not on messages. */
 export type ErrorCode =
   | "bad-request" //          the caller's input is wrong; HTTP 400
@@ -43,7 +45,10 @@ export interface AgentErrorOptions {
   readonly cause?: unknown;
 }
 
-/** Thrown when something outside this program failed, or when a request was refused. */
+/**
+ * Thrown when something outside this program failed, or when a request was refused. `instanceof`
+ * also recognizes the errors of a plugin that imports its own copy of the package.
+ */
 export class AgentError extends Error {
   /** Identifies the kind of failure, such as "timeout" or "permission-denied". */
   readonly code: ErrorCode;
@@ -55,6 +60,8 @@ export class AgentError extends Error {
     this.code = code;
   }
 }
+
+brandClass(AgentError, "proconsul.AgentError");
 
 /** Whether something that was thrown is an {@link AgentError} with this code. */
 export function hasErrorCode(error: unknown, code: ErrorCode): boolean {

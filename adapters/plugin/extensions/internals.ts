@@ -55,8 +55,8 @@ function guardHooks({ internals: { hooks }, status }: PluginScope): Hooks {
           void status.guard(reason, () => changed); // it may be a promise that rejects
           throw new Error("a filter must return the whole value, and must not be async");
         } catch (error) {
-          // An AgentError refuses the value. Its class may be that of another copy of the package.
-          if (error instanceof Error && error.name === "AgentError") throw new AgentError((error as AgentError).code, error);
+          // A filter refuses a value by throwing an AgentError.
+          if (error instanceof AgentError) throw error;
           status.reportError(reason, error);
           return value;
         }

@@ -1,4 +1,6 @@
-import { messageOf } from "../../../core/types/errors.ts";
+import { JsonError } from "../../../core/go/json.ts";
+import { brandClass } from "../../../core/types/brand.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("messageOf", () => {
@@ -10,4 +12,19 @@ describe("messageOf", () => {
   ];
   for (const [what, thrown, text] of cases)
     it(`messageOf returns the text of ${what}`, () => assert.equal(messageOf(thrown), text));
+});
+
+describe("AgentError", () => {
+  it("hasErrorCode recognizes the AgentError of another copy of the package", () => {
+    class OtherCopy extends Error {
+      readonly code = "timeout";
+    }
+    assert.equal(hasErrorCode(new OtherCopy(), "timeout"), false);
+    brandClass(OtherCopy, "proconsul.AgentError");
+    assert.equal(hasErrorCode(new OtherCopy(), "timeout"), true);
+  });
+
+  it("an AgentError is not an instance of a subclass of AgentError", () => {
+    assert.equal(new AgentError("timeout", { message: "" }) instanceof JsonError, false);
+  });
 });
