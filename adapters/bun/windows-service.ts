@@ -1,13 +1,23 @@
 /** Lets consul.exe run as a Windows service, whose stop arrives as SIGTERM. */
 import { lazyBuiltin } from "../node-api/system/builtin.ts";
+import { openLibrary } from "../node-api/system/c-library.ts";
 
-/** No installed package declares the types of bun:ffi. */
+/** The parts of bun:ffi that only Bun has. No installed package declares their types. */
 interface Ffi {
-  dlopen<Name extends string>(file: string, symbols: Record<Name, object>): { readonly symbols: Record<Name, NativeFunction> };
   ptr(buffer: ArrayBufferView): number;
   readonly JSCallback: new (receive: (value: number) => void, signature: object) => { readonly ptr: number };
 }
-type NativeFunction = (...args: unknown[]) => number;
+type NativeFunctions<Table> = Record<keyof Table, (...args: unknown[]) => number>;
+
+const serviceSignatures = {
+  RegisterServiceCtrlHandlerW: { parameters: ["pointer", "pointer"], result: "pointer" },
+  SetServiceStatus: { parameters: ["pointer", "pointer"], result: "i32" },
+} as const;
+const kernelSignatures = {
+  GetModuleHandleA: { parameters: ["pointer"], result: "pointer" },
+  GetProcAddress: { parameters: ["pointer", "pointer"], result: "pointer" },
+  CreateThread: { parameters: ["pointer", "usize", "pointer", "pointer", "u32", "pointer"], result: "pointer" },
+} as const;
 
 const states = { stopped: 1, stopPending: 3, running: 4 };
 const controls = { stop: 1, shutdown: 5 };
@@ -20,16 +30,9 @@ const retained: unknown[] = [];
 
 /** Has no effect unless the service control manager has started this process. */
 export function connectToServiceControlManager(): void {
-  const { dlopen, ptr, JSCallback } = lazyBuiltin<Ffi>("bun:ffi")();
-  const { symbols: services } = dlopen("advapi32.dll", {
-    RegisterServiceCtrlHandlerW: { args: ["ptr", "ptr"], returns: "ptr" },
-    SetServiceStatus: { args: ["ptr", "ptr"], returns: "i32" },
-  });
-  const { symbols: kernel } = dlopen("kernel32.dll", {
-    GetModuleHandleA: { args: ["ptr"], returns: "ptr" },
-    GetProcAddress: { args: ["ptr", "ptr"], returns: "ptr" },
-    CreateThread: { args: ["ptr", "usize", "ptr", "ptr", "u32", "ptr"], returns: "ptr" },
-  });
+  const { ptr, JSCallback } = lazyBuiltin<Ffi>("bun:ffi")();
+  const services = openLibrary<NativeFunctions<typeof serviceSignatures>>("advapi32.dll", serviceSignatures);
+  const kernel = openLibrary<NativeFunctions<typeof kernelSignatures>>("kernel32.dll", kernelSignatures);
   const callback = { args: ["u32"], returns: "void", threadsafe: true };
   const emptyName = new Uint16Array(1);
   let handle = 0;
