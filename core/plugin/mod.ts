@@ -85,7 +85,7 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 
 // Warnings.
 
-export { leaderOutages } from "../warnings/network.ts";
+export { noLeaderWarnings } from "../warnings/network.ts";
 export { certExpiryWarningWindow } from "../warnings/thresholds.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 

@@ -1,5 +1,5 @@
 /** The types of warnings about an agent's configuration, and its services and checks. */
-import { agentTokenInvalid, catalogSyncFailing, leaderOutages } from "./network.ts";
+import { agentTokenInvalid, catalogSyncFailing, noLeaderWarnings } from "./network.ts";
 import { pluginFailed } from "./plugins.ts";
 import type { WarningType } from "./warnings.ts";
 
@@ -44,7 +44,7 @@ export const serviceDefaultsUnavailable: WarningType = {
   summary: "The agent cannot read the central defaults of a proxy or gateway, so its configuration may be out of date.",
   remedy: "Fix the error shown in the cause. With ACLs, the registration's token needs service:read for the service.",
   delay: 30_000,
-  causedBy: [catalogSyncFailing, ...leaderOutages, agentTokenInvalid],
+  causedBy: [catalogSyncFailing, ...noLeaderWarnings, agentTokenInvalid],
 };
 
 export const rebootCleanupFailing: WarningType = {
@@ -53,5 +53,5 @@ export const rebootCleanupFailing: WarningType = {
   summary: "The machine has rebooted, and the agent cannot invalidate its node's earlier sessions, which may still hold locks.",
   remedy: "Fix the error shown in the cause. With ACLs, the agent token needs node:write for this node.",
   delay: 30_000,
-  causedBy: [catalogSyncFailing, ...leaderOutages, agentTokenInvalid],
+  causedBy: [catalogSyncFailing, ...noLeaderWarnings, agentTokenInvalid],
 };

@@ -376,7 +376,7 @@ export const noLeader: WarningType = {
 };
 
 /** The problems that make all requests fail that need a leader. */
-export const leaderOutages = [serversUnreachable, noLeader, leaderUnreachable];
+export const noLeaderWarnings = [serversUnreachable, noLeader, leaderUnreachable];
 
 export const serverDown: WarningType = {
   code: "server-down",
@@ -393,5 +393,5 @@ export const catalogSyncFailing: WarningType = {
   remedy: "Fix the error shown in the cause. The agent keeps trying.",
   // The longest time until the next attempt in a small cluster.
   delay: 30_000,
-  causedBy: [...leaderOutages, agentTokenInvalid, nodeNameConflict, nodeIdConflict],
+  causedBy: [...noLeaderWarnings, agentTokenInvalid, nodeNameConflict, nodeIdConflict],
 };

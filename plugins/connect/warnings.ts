@@ -1,5 +1,5 @@
 /** The types of warnings about the certificates and config entries of the service mesh. */
-import { leaderOutages, type WarningType } from "../../core/plugin/mod.ts";
+import { noLeaderWarnings, type WarningType } from "../../core/plugin/mod.ts";
 
 const rotate = "Rotate the root: consul connect ca set-config";
 
@@ -26,7 +26,7 @@ export const meshCaFailing: WarningType = {
   remedy: "Fix the error that the cause names, usually in connect.ca_config.",
   // Only requests cause attempts.
   expiresAfter: 300_000,
-  causedBy: leaderOutages,
+  causedBy: noLeaderWarnings,
 };
 
 export const leafRenewalFailing: WarningType = {
@@ -36,7 +36,7 @@ export const leafRenewalFailing: WarningType = {
   remedy: "Fix the error that the cause names. The agent keeps trying while the certificate is in use.",
   // Only readers cause attempts, and a service that is gone has none.
   expiresAfter: 300_000,
-  causedBy: leaderOutages,
+  causedBy: noLeaderWarnings,
 };
 
 export const bootstrapEntryRejected: WarningType = {

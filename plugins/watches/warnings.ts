@@ -1,5 +1,5 @@
 /** The types of warnings about the `watches` of the configuration. */
-import { leaderOutages } from "../../core/warnings/network.ts";
+import { noLeaderWarnings } from "../../core/warnings/network.ts";
 import type { WarningType } from "../../core/warnings/warnings.ts";
 
 export const watchFailing: WarningType = {
@@ -9,7 +9,7 @@ export const watchFailing: WarningType = {
   remedy: "Fix the error that the cause names. With ACLs, check the token of the watch.",
   // The third attempt comes 25 s after the first.
   delay: 30_000,
-  causedBy: leaderOutages,
+  causedBy: noLeaderWarnings,
 };
 
 export const watchHandlerFailed: WarningType = {

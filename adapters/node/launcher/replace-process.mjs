@@ -24,6 +24,7 @@ export async function replaceProcess([program, ...args]) {
   const child = spawn(program, args, {
     stdio,
     // On Unix the child leaves the process group, or it would get the terminal's signals twice.
+    // On a busy machine, a late second SIGINT would make the agent exit without leaving the cluster.
     detached: !isWindows,
     env: isWindows ? process.env : { ...process.env, CONSUL_EXIT_WITH_PARENT: "1" },
   });

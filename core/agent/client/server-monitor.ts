@@ -165,6 +165,8 @@ export class ServerMonitor {
     const begun = clock.monotonic();
     const used = new Set([...this.#reads].map(({ server }) => server));
     if (this.#probesAll || ![...(await this.#probe(used)).values()].every(isCurrent)) {
+      // The servers in use are probed again, so that reads do not move because of one late answer,
+      // and so that all ages that are compared are from the same moment.
       const sentAt = clock.monotonic();
       const ages = await this.#probe(new Set([...used, ...servers.all().slice(0, candidatesMax)]));
       const hasCurrent = [...ages.values()].some(isCurrent);

@@ -79,7 +79,9 @@ export function isLeaderInDoubt(raft: Pick<RaftNode, "leader" | "lastContact">):
 }
 
 export function raftStatsOf({ raft, disk: budget }: Pick<PeerCallsOptions, "raft" | "disk">): RaftStats {
-  const { lastTerm, lastIndex, diskFailure: writeFailure } = raft;
+  const { lastTerm, lastIndex } = raft;
+  // To the other servers, a write that hangs or is too slow is the same as one that has failed.
+  const writeFailure = raft.diskFailure;
   const disk = budget.report();
   return { lastContact: raft.lastContact(), lastTerm, lastIndex, ...(writeFailure && { writeFailure }), ...(disk && { disk }) };
 }
