@@ -24,7 +24,8 @@ const web = (status: string, output: string) =>
 
 /**
  * A container of 300 MiB, of which the data may take 100. Sizes are in MiB. With
- * `updatesAtCollection`, the runtime reports what was in use after its last collection, as Bun does.
+ * `updatesAtCollection`, the runtime reports what was in use after its last collection, as Bun
+ * does.
  */
 function server({ updatesAtCollection = false } = {}) {
   const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0, youngCollections: 0 };
