@@ -90,10 +90,10 @@ export class RpcClient {
       const opening = this.#session(to, number);
       session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
     }
-    const lane = take(session);
+    const callStream = take(session);
     const receivedBefore = session.bytesReceived;
-    lane.reader.onChunk = options.onReceived;
-    const stop = (error: Error) => lane.stream.abort(error);
+    callStream.reader.onChunk = options.onReceived;
+    const stop = (error: Error) => callStream.stream.abort(error);
     const onCancel = () => stop(cancelled());
     const timer =
       options.timeout === undefined
@@ -103,10 +103,10 @@ export class RpcClient {
           );
     options.cancel?.addEventListener("abort", onCancel);
     try {
-      const { error, body } = await this.#exchange(lane, method, args, (reader) => readBody(reader, () => timer?.cancel()));
+      const { error, body } = await this.#exchange(callStream, method, args, (reader) => readBody(reader, () => timer?.cancel()));
       if (this.#failures.size > 0) this.#failures.clear();
-      if (endsStream(error)) void release(lane.stream);
-      else session.giveBack(lane);
+      if (endsStream(error)) void release(callStream.stream);
+      else session.giveBack(callStream);
       if (error !== "") throw errorFromText(error);
       return body as Body;
     } catch (error) {
@@ -184,27 +184,27 @@ export class RpcClient {
   }
 
   async #exchange<Body>(
-    lane: Lane,
+    callStream: CallStream,
     method: string,
     args: Encodable,
     readBody: ReadBody<Body>,
   ): Promise<RpcResponse<Body | Value>> {
     this.#sequence++;
     const sequence = this.#sequence;
-    if (!lane.stream.write(encodeRequest({ sequence, method, args }))) await lane.stream.drained();
+    if (!callStream.stream.write(encodeRequest({ sequence, method, args }))) await callStream.stream.drained();
     let response: RpcResponse<Body | Value> | undefined;
     try {
-      response = await readResponse<Body>(lane.reader, readBody);
+      response = await readResponse<Body>(callStream.reader, readBody);
       if (response !== undefined && Number(response.sequence) !== sequence)
         throw new Malformed(`response ${response.sequence} does not answer request ${sequence}`);
     } catch (error) {
       // Nobody will read the rest of the answer.
-      lane.stream.abort(error instanceof Error ? error : new Malformed(messageOf(error)));
+      callStream.stream.abort(error instanceof Error ? error : new Malformed(messageOf(error)));
       throw error;
     }
     if (response !== undefined) return response;
     // The server is closing the stream, which may take a while. Our direction is closed right away.
-    void release(lane.stream);
+    void release(callStream.stream);
     throw new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   }
 
@@ -284,7 +284,7 @@ export async function callOnce(
  * A stream with its reader. The reader may hold bytes that it has read ahead, so the two stay
  * together between calls.
  */
-interface Lane {
+interface CallStream {
   readonly stream: YamuxStream;
   readonly reader: ValueReader;
 }
@@ -294,7 +294,7 @@ class Session {
   readonly #clock: Clock;
   readonly #idleTimeout: Millis;
   readonly #idleStreamsMax: number;
-  readonly #idle: Lane[] = [];
+  readonly #idle: CallStream[] = [];
   #inUse = 0;
   #usedAt: Millis = 0;
   #timer: Timer | undefined;
@@ -317,21 +317,21 @@ class Session {
     return this.#mux.streamCount >= streamsMaxDefault && this.#idle.every(({ stream }) => stream.cancel.aborted);
   }
 
-  take(): Lane {
-    let lane = this.#idle.pop();
-    while (lane?.stream.cancel.aborted) lane = this.#idle.pop();
-    if (lane === undefined) {
+  take(): CallStream {
+    let callStream = this.#idle.pop();
+    while (callStream?.stream.cancel.aborted) callStream = this.#idle.pop();
+    if (callStream === undefined) {
       const stream = this.#mux.open();
-      lane = { stream, reader: new ValueReader(stream) };
+      callStream = { stream, reader: new ValueReader(stream) };
     }
     this.#inUse++;
-    return lane;
+    return callStream;
   }
 
-  giveBack(lane: Lane): void {
-    lane.reader.onChunk = undefined;
-    if (this.#idle.length < this.#idleStreamsMax) this.#idle.push(lane);
-    else void release(lane.stream);
+  giveBack(callStream: CallStream): void {
+    callStream.reader.onChunk = undefined;
+    if (this.#idle.length < this.#idleStreamsMax) this.#idle.push(callStream);
+    else void release(callStream.stream);
   }
 
   /** Called when a call has ended. The end of the last call starts the idle timeout. */
@@ -360,7 +360,7 @@ class Session {
  * Takes a stream for a call. Throws `connection-closed` if the session has just ended or cannot
  * open more streams. Nothing was sent in that case.
  */
-function take(session: Session): Lane {
+function take(session: Session): CallStream {
   try {
     return session.take();
   } catch (error) {

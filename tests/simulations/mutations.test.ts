@@ -1,4 +1,4 @@
-/** Errors planted in Raft, the catalog and the lanes. The simulator finds each. */
+/** Errors planted in Raft and the catalog. The simulator finds each. */
 import { hunt, loadMutant, mutations } from "./mutants.ts";
 import { directory, found, seeds } from "./mutation-table.ts";
 

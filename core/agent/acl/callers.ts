@@ -35,7 +35,7 @@ export class CallerFactory {
   readonly #compiled: LruCache<string, Authorizer>;
   readonly #compiling = new Map<string, Promise<Authorizer>>();
   /** One compilation at a time, so that a policy of many tokens is parsed once. */
-  readonly #lane: SerialQueue;
+  readonly #compileQueue: SerialQueue;
   /** Records are immutable, so a number stands for the rules of one, even across a restore. */
   readonly #serials = new WeakMap<PolicyRecord, number>();
   #serial = 0;
@@ -43,7 +43,7 @@ export class CallerFactory {
   constructor(options: CallerFactoryOptions) {
     this.#options = options;
     this.#compiled = new LruCache(compiledMax, { budget: options.cacheBudget, entryBytes: 4096, newEntriesMax: 256 });
-    this.#lane = new SerialQueue(options.clock, pendingAclCompilationsMax);
+    this.#compileQueue = new SerialQueue(options.clock, pendingAclCompilationsMax);
   }
 
   /**
@@ -73,7 +73,7 @@ export class CallerFactory {
       throw new AgentError("permission-denied", { message });
     }
     const key = this.#keyOf(grants);
-    const compiling = this.#compiling.get(key) ?? this.#lane.run(this.#compile(grants));
+    const compiling = this.#compiling.get(key) ?? this.#compileQueue.run(this.#compile(grants));
     if (compiling === undefined)
       throw new AgentError("rate-limited", { message: "Too many tokens wait for their rules to be compiled. Try again shortly" });
     this.#compiling.set(key, compiling);

@@ -53,12 +53,12 @@ export class Events implements EventsApi {
   readonly #options: EventsOptions;
   readonly #followers = new Set<() => void>();
   /** Filters for services take long where there are many, so they are applied in turns. */
-  readonly #lane: SerialQueue;
+  readonly #receiveQueue: SerialQueue;
   #kept: readonly UserEvent[] = [];
 
   constructor(options: EventsOptions) {
     this.#options = options;
-    this.#lane = new SerialQueue(options.clock, waitingMax);
+    this.#receiveQueue = new SerialQueue(options.clock, waitingMax);
   }
 
   async fire(event: EventToFire, where: FireEventOptions = {}): Promise<UserEvent> {
@@ -81,7 +81,7 @@ export class Events implements EventsApi {
   /** Takes an event from gossip. `time` is its Lamport time. */
   receive(payload: Bytes, time: number): void {
     const event = this.#decode(payload, time);
-    if (event === undefined || this.#lane.add(this.#hear(event))) return;
+    if (event === undefined || this.#receiveQueue.add(this.#hear(event))) return;
     this.#options.logger.log("warn", "dropping a user event: too many events are queued for filtering", { event: event.id });
   }
 

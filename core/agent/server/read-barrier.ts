@@ -152,7 +152,7 @@ export class ReadBarrier {
  */
 export function behindLeaderError(): AgentError {
   return new AgentError("no-leader", {
-    message: `${noLeader().message} is in sync with this server: it is behind the leader. Use another server`,
+    message: `${noLeader().message} has updated this server recently: it is behind the leader. Use another server`,
   });
 }
 
