@@ -1,5 +1,7 @@
 /** The commands of plugins, run in this process. */
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { delimiter } from "node:path";
 import { loadPluginCommands } from "../../../adapters/compose/plugin-commands.ts";
@@ -12,8 +14,13 @@ import { deferred, whenAborted } from "../../support/plugins.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 /** Runs `consul own WORDS`, and removes the listeners that the command adds to the process. */
-function consul(words: string, command: Partial<PluginCommand>, env: Record<string, string> = {}) {
-  const host = new FakeHost({ argv: ["own", ...words.split(" ").filter(Boolean)], env });
+function consul(
+  words: string,
+  command: Partial<PluginCommand>,
+  env: Record<string, string> = {},
+  files: Record<string, string> = {},
+) {
+  const host = new FakeHost({ argv: ["own", ...words.split(" ").filter(Boolean)], env, files });
   const signals = new Map<string, () => void>();
   Object.assign(host, { onSignal: (name: string, listener: () => void) => signals.set(name, listener) });
   const clock = new VirtualClock();
@@ -66,6 +73,7 @@ describe("the flags and arguments of a plugin's command", () => {
     const help = (await consul("-h", { flags })).output.replace(/\s+/g, " ");
     for (const text of ["consul own [options] Summary.", "dflt", "77", "2s", "Help. Default: x.", "Key. Required.", "-token"])
       assert.ok(help.includes(text), `${text} is not in ${help}`);
+    assert.match((await consul("-h", {})).output, /^Usage: consul own \[options\]\n/);
     assert.doesNotMatch(help, /Help\. Required|Examples|undefined/);
   });
 
@@ -141,6 +149,19 @@ describe("the run of a plugin's command", () => {
       assert.deepEqual(await consul(`-http-addr=unix://${files.at("s")}`, { run }), { code: 7, output: "" });
     },
   );
+
+  itWithCleanup("the client of a plugin's command verifies the agent with the given CA and server name", async ({ after }) => {
+    const [ca = "", cert, key] = ["ca", "server", "server.key"].map((name) =>
+      readFileSync(`tests/cases/tls/${name}.pem`, "utf8"),
+    );
+    const server = createTlsServer({ cert, key }, (_, response) => response.setHeader("Connection", "close").end("7"));
+    after(() => server.close());
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const address = `-http-addr=https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const run: PluginCommand["run"] = ({ consul }) => consul.request<number>("/v1/a");
+    const words = `${address} -ca-file=/ca.pem -tls-server-name=server.dc1.consul`;
+    assert.deepEqual(await consul(words, { run }, {}, { "/ca.pem": ca }), { code: 7, output: "" });
+  });
 
   it("CONSUL_CLI_PLUGINS loads only absolute paths and each plugin once, and a failure is only a warning", async () => {
     const source = (name: string) =>

@@ -120,6 +120,14 @@ describe("uncaught errors", () => {
     assert.deepEqual([stackFilesOf({}), stackFilesOf(undefined)], [[], []]);
   });
 
+  it("the search for a plugin's imports reads at most 500 files", async () => {
+    await using files = pluginFiles(
+      Object.fromEntries(Array.from({ length: 501 }, (_, at) => [`${at}.mjs`, `import "./${at + 1}.mjs"`])),
+    );
+    const owns = await filesImportedBy(files.at("0.mjs"));
+    assert.deepEqual([owns(files.at("500.mjs")), owns(files.at("501.mjs"))], [true, false]);
+  });
+
   it("a plugin owns the files and packages that it imports, also indirectly and without their extension", async () => {
     await using files = pluginFiles({
       "main.ts": `import "./a.js"; import('./dir'); import x from "proconsul/plugin"; export * from"@me/lib/sub"`,

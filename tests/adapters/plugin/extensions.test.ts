@@ -165,6 +165,10 @@ describe("the shape of a plugin", () => {
     assert.throws(() => parsePlugin(function named() {}), /A plugin is either/);
   });
 
+  it("the name of a command may have two words, with digits and hyphens", () => {
+    parsePlugin({ name: "a", commands: [{ ...command, name: "s3-tools list-v2" }] });
+  });
+
   it("the short form of a provider is required only if it says so", () => {
     const isRequired = (more: object) => parsePlugin({ name: "a", discover: nothing, ...more }).required;
     assert.deepEqual([isRequired({}), isRequired({ required: true })], [false, true]);

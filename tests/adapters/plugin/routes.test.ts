@@ -6,6 +6,7 @@ import type { Client, PluginMiddleware, PluginRoute, RouteContext } from "../../
 import { aclConfig, hcl, managementSecret, tokenWith } from "../../support/acl.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { agentWith, deferred, statusOf, whenAborted } from "../../support/plugins.ts";
+import { settle } from "../../support/virtual-clock.ts";
 import { waitFor } from "../../support/wait-limit.ts";
 
 const ok = () => new Response("ok");
@@ -321,6 +322,10 @@ describe("a plugin's middleware", () => {
     const handlers: PluginMiddleware["handler"][] = [
       () => assert.fail("broken"),
       (_, next: (error: Error) => Promise<void>) => next(new Error("unauthorized")),
+      async (_, next: (error: Error) => Promise<void>) => {
+        void next(new Error("not awaited"));
+        await settle();
+      },
       async (_, next) => {
         lateNext = next;
       },
