@@ -2,7 +2,6 @@
 
 import { ConsulError } from "../../../adapters/client/errors.ts";
 import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
-import { internalsOf } from "../../../adapters/plugin/unstable.ts";
 import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { dialPrefix, noKnownServersMessage } from "../../../core/types/errors.ts";
@@ -119,7 +118,7 @@ describe("a plugin's client", () => {
   });
 
   it("a plugin's client rejects a call beyond 4,096 in progress, and does not count finished ones", async () => {
-    const { context, start, pass } = await hosted(() => {});
+    const { clock, context, start, pass } = await hosted(() => {});
     await start();
     const call = () => context.consul.request("/v1/a").catch(({ code }) => code);
     const finished = call();
@@ -128,11 +127,10 @@ describe("a plugin's client", () => {
 
     // The first 4,096 calls never get their turn, so they stay in progress.
     let turns = 0;
-    const { clock } = internalsOf(context).runtime;
-    clock.after = (delay, fire) => {
-      if (delay === 0 && ++turns > 4096) queueMicrotask(fire);
-      return { cancel() {} };
-    };
+    function soon(fire: () => void): void {
+      if (++turns > 4096) queueMicrotask(fire);
+    }
+    Object.assign(clock, { soon });
     for (let count = 0; count < 4096; count++) void call();
     assert.equal(await call(), "unavailable");
   });

@@ -173,6 +173,37 @@ describe("ACL replication", () => {
     );
   });
 
+  it("ACL replication handles two pairs of policies that have swapped names in the same round", async () => {
+    const { change, replicator } = twoDatacenters();
+    await change(...["a", "b", "c", "d"].map((id) => putPolicy(id)));
+    const swap = (one: string, other: string) => [
+      putPolicy(one, { name: "x" }),
+      putPolicy(other, { name: one }),
+      putPolicy(one, { name: other }),
+    ];
+    await change(...swap("a", "b"), ...swap("c", "d"));
+    assert.equal(replicator.status()?.lastErrorMessage, "");
+  });
+
+  it("ACL replication yields to the event loop when a comparison takes long", async () => {
+    const { change, clock } = twoDatacenters();
+    await change(putPolicy("a"), putPolicy("b"));
+    let now = clock.monotonic();
+    let turns = 0;
+    clock.monotonic = () => {
+      now += 100;
+      return now;
+    };
+    function soon(fire: () => void): void {
+      turns++;
+      queueMicrotask(fire);
+    }
+    Object.assign(clock, { soon });
+    await change();
+    // Each policy of the copy and of the primary ends a turn.
+    assert.equal(turns, 4);
+  });
+
   it("ACL replication neither copies nor overwrites local tokens", async () => {
     const { change, catalog, tokens } = twoDatacenters();
     apply(catalog, putToken("ours", { isLocal: true }));

@@ -35,9 +35,9 @@ function setUp() {
   async function lead(block: object = {}, { listTime = 0, isApiAway = false } = {}): Promise<void> {
     cancel.abort();
     cancel = new CancelSource();
-    const openClient: InformerContext["openClient"] = async ({ resource }) => ({
+    const openClient: InformerContext["openClient"] = async ({ apiVersion, resource }) => ({
       list: () => (isApiAway ? new Promise(() => {}) : pause(clock, listTime).then(() => "1")),
-      watch: (_version, visit) => new Promise(() => watchers.set(resource, visit)),
+      watch: (_version, visit) => new Promise(() => watchers.set(`${apiVersion}/${resource}`, visit)),
     });
     const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
     const runtime = { clock, metrics: { gauge } } as unknown as Runtime;
@@ -47,7 +47,7 @@ function setUp() {
     logged.length = 0;
   }
   const send = (object: object, isDeleted = false) =>
-    watchers.get("spec" in object ? "services" : "endpointslices")!(object as Json, isDeleted);
+    watchers.get("spec" in object ? "v1/services" : "discovery.k8s.io/v1/endpointslices")!(object as Json, isDeleted);
   function deploy(key: string, addresses: readonly string[], annotations = {}): void {
     for (const object of [service(key, annotations), slice(key, addresses)]) send(object);
   }
@@ -242,6 +242,33 @@ describe("the writes of the Kubernetes sync", () => {
     await pass(1000);
     await lead({}, { listTime: 50 });
     assert.deepEqual([addressesOf("evicted"), addressesOf("deleted-shop")], [[], []]);
+  });
+
+  it("the sync finds its instances in lists that the catalog returns in parts", async () => {
+    const { catalog, lead, deploy, addressesOf, pass } = setUp();
+    let open = 0;
+    catalog.evaluateLong = (query) => {
+      open++;
+      const items = [undefined, ...[catalog.evaluate(query).result ?? []].flat()];
+      return { items: () => items, release: () => open-- } as never;
+    };
+    await lead();
+    for (const address of ["10.0.0.1", "10.0.0.2"]) {
+      deploy("shop/web", [address]);
+      await pass(1000);
+    }
+    assert.deepEqual([addressesOf("web-shop"), open], [["10.0.0.2"], 0]);
+  });
+
+  it("an instance that the catalog refuses is reported, and does not hold up the others of its transaction", async () => {
+    const { lead, deploy, apply, addressesOf, pass, logged } = setUp();
+    await lead({ node_name: "k8s" });
+    const taken = serviceFields("shop.web.10.0.0.1", { service: "manual", address: "10.0.0.9" });
+    apply(registration("k8s", { skipNodeUpdate: true, service: taken }));
+    deploy("shop/web", ["10.0.0.1", "10.0.0.2"]);
+    await pass(1000);
+    assert.deepEqual([addressesOf("web-shop"), addressesOf("manual")], [["10.0.0.2"], ["10.0.0.9"]]);
+    assert.match(logged.join(), /Cannot sync.*shop\/web/);
   });
 
   it("the sync moves instances to a new name, and keeps them up to date under an invalid one", async () => {

@@ -232,6 +232,18 @@ describe("the leader's reactions", () => {
     assert.deepEqual([(await newCalls()).sort(), lines.length], [expected.sort(), 1]);
   });
 
+  it("a restore keeps the sessions of a node whose agent has another ID than in the snapshot", async () => {
+    let current = client;
+    const members = { members: () => [current], lan: undefined, announceLeader() {}, announceRestore() {} };
+    const { catalog, leader } = await established({ members });
+    catalog.apply(100, { kind: "sessionCreate", session: sessionFields(1, { node: "C", nodeChecks: ["serfHealth"] }), now: 0 });
+    const id = "00000000-0000-0000-0000-000000000002";
+    current = member(`C:alive:id=${id}:proconsul_start=1`);
+    leader.onApplied({ kind: "restoreEnd", id: "r", length: 0 }, done);
+    await settle();
+    assert.deepEqual([catalog.nodeNamed("C")?.id, catalog.evaluate({ kind: "sessions" }).result.length], [id, 1]);
+  });
+
   const begin: Command = { kind: "restoreBegin", id: "r" };
 
   for (const when of ["before", "after"])
