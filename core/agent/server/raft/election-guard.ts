@@ -14,18 +14,23 @@
  * can tell which, so the wait is bounded. It only gives a short partition the time to end.
  *
  * The other three rest on knowledge in memory, so a restart of this server ends them.
+ *
+ * After `consul migrate` has moved a cluster, candidates with a log from before the move are
+ * ignored, too.
  */
 import type { Peers } from "../../../peers/peers.ts";
 import { type Clock, formatAddress, type Logger } from "../../../ports/mod.ts";
-import type { RaftServer } from "../../../raft/messages.ts";
+import type { RaftMessage, RaftServer } from "../../../raft/messages.ts";
 import { majority } from "../../../raft/quorum.ts";
-import type { LogIndex, Millis, NodeId } from "../../../types/ids.ts";
+import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
 
 /**
  * The longest wait for a partition to heal. Even with the election after it, this is shorter than
  * the minute that Consul's gossip can take to accept a new address.
  */
 const partitionWaitMax: Millis = 40_000;
+
+const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
 
 export interface ElectionGuardOptions {
   readonly clock: Pick<Clock, "monotonic">;
@@ -44,9 +49,16 @@ export class ElectionGuard {
   #hasHadLeader = false;
   /** The last reason that was logged since the last leader. */
   #logged: string | undefined;
+  /** The term in which a moved cluster began, if this start has written its first configuration. */
+  #initialTerm: Term = 0;
 
   constructor(options: ElectionGuardOptions) {
     this.#options = options;
+  }
+
+  /** Called when this server's empty log begins with the state that a move has prepared. */
+  onInitialTerm(term: Term): void {
+    this.#initialTerm = term;
   }
 
   onLeader(leader: NodeId): void {
@@ -69,8 +81,26 @@ export class ElectionGuard {
     if (peer === this.#followed && this.#options.peers.silenceOf(peer) === undefined) this.#followed = undefined;
   }
 
+  /** Whether Raft may see this message. Only the messages of an election are ever refused. */
+  admits(message: RaftMessage): boolean {
+    if (!electionKinds.has(message.kind)) return true;
+    if (this.#hasLogFromBeforeMove(message)) {
+      this.#options.logger.log("warn", "ignoring a candidate: its log is from before the move", { id: message.from });
+      return false;
+    }
+    return this.#admitsVoter(message.from);
+  }
+
+  /**
+   * A log from before the move would outrank one that has only its configuration. That entry keeps
+   * the term 1, so that a server that is prepared late never outranks a running cluster.
+   */
+  #hasLogFromBeforeMove(message: RaftMessage): boolean {
+    return "lastTerm" in message && message.lastTerm > 1 && message.lastTerm < this.#initialTerm;
+  }
+
   /** Whether this server may exchange votes with `peer`, and count its vote. */
-  admits(peer: NodeId): boolean {
+  #admitsVoter(peer: NodeId): boolean {
     // The peer's vote arrived before the report about its log, which uses another connection.
     if (this.#options.peers.reportOf(peer)?.isLoaded === false) return false;
     const reason = this.#reasonAgainst(peer);

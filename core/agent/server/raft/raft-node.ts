@@ -25,7 +25,6 @@ import {
   entryCommand,
   entryPiece,
   type MembershipChange,
-  type RaftMessage,
   type RaftServer,
   raftTiming,
 } from "../../../raft/messages.ts";
@@ -53,7 +52,6 @@ const handOverMax: Millis = 5000;
 const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */
 const splitRoundsMax = 10_000;
-const electionKinds: ReadonlySet<RaftMessage["kind"]> = new Set(["preVote", "preVoteReply", "vote", "voteReply"]);
 /** Raft avoids a stalled disk early. Probes and alerts wait longer, since it may only be slow. */
 const diskStallGrace: Millis = 10_000;
 /** The time for an election itself, and for the new leader's first entry. */
@@ -113,7 +111,6 @@ export class RaftNode {
   readonly #logger: Logger;
   readonly #guard: ElectionGuard;
   #driver: RaftDriver | undefined;
-  #initialTerm: Term = 0;
   #machine: RaftMachine | undefined;
   #identities: Pick<NodeIdentityGuard, "rejectReasonOf" | "reserve"> | undefined;
   #pendingBytes = 0;
@@ -143,7 +140,7 @@ export class RaftNode {
     const { machine, writeFailure } = await this.#load(address, readInitial === undefined);
     this.#machine = machine;
     const initial = this.lastIndex <= 1 ? await readInitial?.() : undefined;
-    this.#initialTerm = initial?.term ?? 0;
+    if (initial !== undefined) this.#guard.onInitialTerm(initial.term);
     const log = new ElectionLog(this.#logger, { id: nodeId, address }, () => this.servers());
     this.#driver = new RaftDriver({
       machine,
@@ -203,14 +200,7 @@ export class RaftNode {
   receive(from: NodeId, bytes: Bytes): void {
     const message = decodeMessage(bytes);
     if (message?.from !== from) return;
-    // A log from before the move would outrank one that has only its configuration. That entry
-    // keeps the term 1, so that a server that is prepared late never outranks a running cluster.
-    const hasLogFromBeforeMove = "lastTerm" in message && message.lastTerm > 1 && message.lastTerm < this.#initialTerm;
-    if (hasLogFromBeforeMove) {
-      this.#logger.log("warn", "ignoring a candidate: its log is from before the move", { id: from });
-      return;
-    }
-    if (!electionKinds.has(message.kind) || this.#guard.admits(from)) this.#driver?.receive(message);
+    if (this.#guard.admits(message)) this.#driver?.receive(message);
   }
 
   /** Like {@link ElectionGuard.rejectReason}. Undefined while a leader is known. */

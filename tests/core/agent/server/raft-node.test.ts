@@ -1,7 +1,7 @@
 import { memoryStorage } from "../../../../adapters/shared/storage/memory.ts";
 import { writeReplicatedRecords } from "../../../../core/agent/leader/replication.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
-import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
+import { type InitialRaftState, RaftNode, type RaftNodeEvents } from "../../../../core/agent/server/raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { ServerSelfReport } from "../../../../core/peers/handshake.ts";
@@ -27,6 +27,7 @@ async function start({
   storage = memoryStorage(),
   nodeId = "a",
   bootstrap = false,
+  initial = undefined as InitialRaftState | undefined,
 } = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
@@ -51,13 +52,14 @@ async function start({
     },
     state: new StateMachine({ catalog, clock, metrics: new RequestAndApplyMetrics(noMetrics) }),
   });
-  await group.start("10.0.0.1:8300", {
+  const events: RaftNodeEvents = {
     onLeading: () => {},
     onLeader: (leader) => leaders.push(leader),
     onConfiguration: () => {},
     onWriteFailure: () => {},
     onFatal: (error) => assert.fail(String(error)),
-  });
+  };
+  await group.start("10.0.0.1:8300", events, initial && (async () => initial));
   await clock.advance(0);
   return { group, sent, leaders, clock, catalog, storage };
 }
@@ -106,6 +108,20 @@ describe("RaftNode", () => {
     group.receive("b", preVote);
     await clock.advance(10);
     assert.deepEqual(sent, ["preVoteReply to b"]);
+  });
+
+  it("RaftNode of a moved cluster ignores a candidate whose log is from before the move", async () => {
+    const servers = ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true }));
+    const { group, sent, clock } = await start({ initial: { servers, term: 10 } });
+    const answered: number[] = [];
+    for (const lastTerm of [1, 2, 9, 10]) {
+      sent.length = 0;
+      group.receive("b", encodeMessage({ kind: "preVote", from: "b", to: "a", term: 11, lastIndex: 1, lastTerm }));
+      await clock.advance(1);
+      if (sent.includes("preVoteReply to b")) answered.push(lastTerm);
+    }
+    assert.deepEqual(answered, [1, 10]);
+    await group.stop();
   });
 
   it("RaftNode.write on a follower rejects a session expiry instead of forwarding it", async () => {
