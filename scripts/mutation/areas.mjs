@@ -11,6 +11,14 @@ export const areas = {
     ),
     tests: ["adapters/shared/wal", "adapters/shared/snapshot-file", "runtimes/storage"],
   },
+  raft: {
+    sources: ["core/raft"],
+    // Not the simulation in core/raft/cluster, which is no part of `npm test`.
+    tests: [
+      ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log", "metrics", "pieces"],
+      ...["recorded", "recovery", "restore", "snapshot", "uncommitted", "wire"],
+    ].map((name) => `core/raft/${name}`),
+  },
   checks: {
     sources: ["core/agent/checks"],
     tests: ["core/agent/checks/", "core/agent/local/registrations", "core/agent/local/reboot", "adapters/connection-checks"],
