@@ -85,7 +85,7 @@ function strykerOptions({ mutants, tests, concurrency, reportPath }) {
     testRunner: "node-test",
     checkers: ["sample"],
     ignorers: ["messages"],
-    nodeTest: { files: tests },
+    nodeTest: { files: tests, sources: [...new Set(mutants.map(({ fileName }) => fileName))] },
     sample: { positions: mutants.map((mutant) => positionOf(mutant)) },
     concurrency,
     coverageAnalysis: "perTest",

@@ -50,6 +50,14 @@ function runTests(tests, mutantId = "") {
   });
 }
 
+/**
+ * Stryker prints `(a as number) < b` without the parentheses, and esbuild then takes `<` for the
+ * start of type arguments. The cast has no effect at run time, so it can go.
+ */
+function removeCastsBeforeLessThan(sources) {
+  for (const source of sources) writeFileSync(source, readFileSync(source, "utf8").replace(/ as \w+(?= <=? )/g, ""));
+}
+
 async function build(files) {
   const load = (path) => import(pathToFileURL(resolve("scripts", path)));
   const [{ bundleTests, needsProgram }, { prepareProgram }] = await Promise.all(
@@ -64,7 +72,8 @@ async function build(files) {
 }
 
 /** Runs all tests without a mutant, and finds those that reach each mutant. */
-async function dryRun(files) {
+async function dryRun({ files, sources }) {
+  removeCastsBeforeLessThan(sources);
   await build(files);
   const tests = [];
   const perTest = {};
@@ -137,7 +146,7 @@ async function mutantRun({ activeMutant, testFilter }) {
 function createRunner({ nodeTest }) {
   return {
     capabilities: () => ({ reloadEnvironment: true }),
-    dryRun: () => dryRun(nodeTest.files),
+    dryRun: () => dryRun(nodeTest),
     mutantRun,
     dispose: async () => void stopAllJobs(),
   };
