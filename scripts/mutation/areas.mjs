@@ -15,9 +15,10 @@ export const areas = {
     sources: ["core/raft"],
     // Not the simulation in core/raft/cluster, which is no part of `npm test`.
     tests: [
-      ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log", "metrics", "pieces"],
-      ...["recorded", "recovery", "restore", "snapshot", "uncommitted", "wire"],
-    ].map((name) => `core/raft/${name}`),
+      ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log"].map((name) => `core/raft/${name}`),
+      ...["metrics", "pieces", "recorded", "recovery", "restore", "rules/", "snapshot"].map((name) => `core/raft/${name}`),
+      ...["raft/uncommitted", "raft/wire", "agent/server/recovery"].map((name) => `core/${name}`),
+    ],
   },
   checks: {
     sources: ["core/agent/checks"],
