@@ -85,4 +85,45 @@ describe("raft wire", () => {
     for (let length = 0; length < good.length; length++) assert.equal(decodeMessage(encode(good.slice(0, length))), undefined);
     assert.equal(decodeMessage(encode([4, "a", "b", 1, 0, 0, 0, [1, 1, 0]])), undefined);
   });
+
+  it("Raft messages keep their layout on the wire, with the flags that say that a reply promises nothing", () => {
+    const data = Uint8Array.of(1);
+    const append = { previousIndex: 4, previousTerm: 5, commit: 6, entries: [{ index: 7, term: 8, type: 9, data }] };
+    const appendItems = [4, 5, 6, [7, 8, 9, data]];
+    const point = { index: 4, term: 5, configuration: data, configurationIndex: 6 };
+    const layouts: [number, RaftMessage["kind"], object, unknown[]][] = [
+      [0, "preVote", { lastIndex: 4, lastTerm: 5 }, [4, 5]],
+      [1, "preVoteReply", { granted: true }, [true]],
+      [2, "vote", { lastIndex: 4, lastTerm: 5, transfer: true }, [4, 5, true]],
+      [3, "voteReply", { granted: false }, [false]],
+      [4, "append", append, appendItems],
+      [4, "append", { ...append, previousChecksum: 10 }, [...appendItems, false, 10]],
+      [4, "append", { ...append, isCommitOnly: true, previousChecksum: 0 }, [...appendItems, true, 0]],
+      [5, "appendReply", { accepted: true, index: 4, hintIndex: 5, hintTerm: 6, cannotWrite: true }, [true, 4, 5, 6, true]],
+      [6, "heartbeat", { commit: 4, round: 5, timeout: 6 }, [4, 5, 6]],
+      [7, "heartbeatReply", { round: 4, cannotWrite: true }, [4, true]],
+      [8, "timeoutNow", {}, []],
+      [9, "snapshotChunk", { point, attempt: 7, offset: 8, data, last: true }, [4, 5, data, 6, 7, 8, data, true]],
+      [10, "snapshotChunkReply", { attempt: 4, offset: 5, status: "installed" }, [4, 5, 2]],
+    ];
+    const from = "x".repeat(128);
+    for (const [number, kind, fields, items] of layouts) {
+      const message = { kind, from, to: "b", term: 3, ...fields } as RaftMessage;
+      const bytes = Uint8Array.from(encode([number, from, "b", 3, ...items]));
+      assert.deepEqual(Uint8Array.from(encodeMessage(message)), bytes);
+      const decoded = decodeMessage(bytes);
+      bytes.fill(0);
+      assert.deepEqual(decoded, message, "the message does not point into the buffer");
+    }
+  });
+
+  it("Raft decodeMessage rejects a mistyped vote, entry or snapshot status", () => {
+    for (const [kind, ...items] of [
+      [3, 1],
+      [4, 0, 0, 0, "four"],
+      [4, 0, 0, 0, [1, 1, 0, "data"]],
+      [10, 1, 0, 4],
+    ])
+      assert.equal(decodeMessage(encode([kind, "a", "b", 1, ...items])), undefined);
+  });
 });

@@ -57,7 +57,7 @@ export interface ServerOptions extends Partial<Omit<RaftMachineOptions, "restore
 }
 
 type MessageOf<Kind> = Extract<RaftMessage, { kind: Kind }>;
-type Fields<Kind> = Partial<MessageOf<Kind>>;
+export type Fields<Kind> = Partial<MessageOf<Kind>>;
 
 const defaultFields = {
   preVote: { lastIndex: 99, lastTerm: 99 },
@@ -72,6 +72,11 @@ const defaultFields = {
   snapshotChunk: { point: pointAt(9, 1), attempt: 1, offset: 0, data: new Uint8Array(0), last: true },
   snapshotChunkReply: { attempt: 1, offset: 0, status: "more" },
 };
+
+/** A message to a. By default, a candidate has a long log, and a reply agrees. */
+export function messageOf<Kind extends RaftMessage["kind"]>(from: string, kind: Kind, fields: Fields<Kind>): MessageOf<Kind> {
+  return { kind, from, to: "a", term: 1, ...defaultFields[kind], ...fields } as unknown as MessageOf<Kind>;
+}
 
 export class Server {
   readonly machine: RaftMachine;
@@ -99,8 +104,7 @@ export class Server {
 
   /** The message has this server's term, unless `fields` has another. */
   receive<Kind extends RaftMessage["kind"]>(from: string, kind: Kind, fields: Fields<Kind> = {}): void {
-    const message = { kind, from, to: "a", term: this.machine.term, ...defaultFields[kind], ...fields };
-    this.feed({ kind: "message", message: message as unknown as RaftMessage });
+    this.feed({ kind: "message", message: messageOf(from, kind, { term: this.machine.term, ...fields }) });
   }
 
   /** Takes all waiting messages, and returns those of one kind. */
