@@ -54,9 +54,11 @@ describe("Raft's metrics", () => {
 
   it("the metric raft.thread.fsm.saturation is the share of the time that was spent on applying entries", () => {
     const { metrics, sumOf } = measuring();
-    metrics.onApplied([entry], 0, 100, "leader");
-    metrics.onApplied([entry], 850, 1000, "leader");
+    metrics.onApplied([entry], 1000, 1100, "leader");
+    metrics.onApplied([entry], 1850, 2000, "leader");
     assert.equal(sumOf("thread.fsm.saturation"), 0.25);
+    metrics.onApplied([entry], 2500, 3000, "leader");
+    assert.equal(sumOf("thread.fsm.saturation"), 0.25 + 0.5);
   });
 
   /** Returns a function that runs `act`, and lists what that has reported. */

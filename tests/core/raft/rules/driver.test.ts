@@ -180,6 +180,88 @@ describe("the requests of a RaftDriver", () => {
     assert.equal(await read, 4);
   });
 
+  it("RaftDriver.whenApplied resolves after the slice with its entry, and not for what is only committed", async () => {
+    const { driver, clock, receive } = await open({
+      limits: { applyBytesMax: 1 },
+      driver: {
+        apply: () => {
+          clock.skip(5);
+          return [];
+        },
+      },
+    });
+    const waiting = [1, 2].map((index) => track(driver.whenApplied(index)));
+    await receive("append", { entries: [entry(2, 1)], commit: 2 });
+    assert.deepEqual(
+      waiting.map(({ outcome }) => outcome),
+      ["ok", "pending"],
+    );
+    await driver.stop();
+    assert.equal(clock.pending, 0);
+  });
+
+  it("a single-server RaftDriver answers no read before it leads", async () => {
+    const store = Object.assign(new MemoryRaftStore(), { write: () => new Promise<void>(() => {}) });
+    const { driver } = await open({ servers: "a", driver: { store } });
+    await assert.rejects(driver.readIndex(), { code: "no-leader" });
+  });
+
+  it("RaftDriver.leaseValid is false once the wall clock says that the lease has ended", async () => {
+    const { driver, receive, clock } = await openLeader();
+    await receive("heartbeatReply");
+    assert.equal(driver.leaseValid(), true);
+    clock.wallOffset = 90;
+    assert.equal(driver.leaseValid(), false);
+  });
+
+  it("RaftDriver sets no new timer while its deadline only moves later", async () => {
+    const { receive, clock } = await open();
+    clock.after = () => assert.fail("the first timer suffices");
+    for (const round of [1, 2]) {
+      await receive("heartbeat", { round });
+      clock.skip(1);
+    }
+    assert.equal(clock.pending, 1);
+  });
+
+  it("RaftDriver lets inputs gather before a turn only in a cluster that has several requests under way", async () => {
+    for (const [servers, proposals, reads, waits] of [
+      ["abc", 1, 1, false],
+      ["abc", 2, 0, true],
+      ["abc", 0, 2, true],
+      ["a", 2, 0, false],
+    ] as const) {
+      const { driver, clock, gates } = await (servers === "a" ? open({ servers }) : openLeader());
+      let hasWaited = false;
+      gates.write.close();
+      for (let at = 0; at < proposals; at++) {
+        track(driver.propose(utf8("x")));
+        await settle();
+      }
+      for (let at = 0; at < reads; at++) track(driver.readIndex());
+      await settle();
+      Object.assign(clock, {
+        soon: () => {
+          hasWaited = true;
+        },
+      });
+      driver.feed({ kind: "wake" });
+      assert.equal(hasWaited, waits, `${servers} ${proposals} ${reads}`);
+    }
+  });
+
+  it("RaftDriver refuses more than 100,000 waiting proposals, and times a batch out as one", async () => {
+    const { driver, clock } = await openLeader();
+    const batch = (length: number) => driver.proposeAll(new Array(length).fill(entry(0, 0)));
+    await assert.rejects(batch(100_001), { code: "rate-limited" });
+    const small = track(batch(2));
+    await assert.rejects(batch(99_999), { code: "rate-limited" });
+    await clock.advance(29_999);
+    assert.equal(small.outcome, "pending");
+    await clock.advance(1);
+    assert.equal(small.outcome, "timeout");
+  });
+
   it("RaftDriver.leaseValid renews the lease once in its second half, and is false after stop", async () => {
     const { driver, receive, clock, sent } = await openLeader();
     assert.equal(driver.leaseValid(), false);
@@ -495,5 +577,50 @@ describe("the disk of a RaftDriver", () => {
     gates.write.calls = 0;
     await driver.proposeAll([entry(0, 0, 250), entry(0, 0, 250), entry(0, 0, 250)]);
     assert.ok(gates.write.calls >= 2, "a write has at most half a share");
+  });
+
+  it("RaftDriver reports a snapshot at the index at which it began, although it applied more meanwhile", async () => {
+    const { driver, gates } = await open({ servers: "a", driver: { smallDisk: () => undefined } });
+    gates.save.close();
+    const saving = driver.takeSnapshot();
+    await driver.propose(utf8("x"));
+    await gates.save.open();
+    assert.deepEqual([(await saving).index, driver.state().snapshotIndex], [2, 2]);
+  });
+
+  it("RaftDriver compacts the store only after the write before that has finished", async () => {
+    const { gates, receive } = await open();
+    gates.write.close();
+    await receive("snapshotChunk");
+    assert.equal(gates.compact.calls, 0);
+    await gates.write.open();
+    assert.equal(gates.compact.calls, 1);
+  });
+
+  it("RaftDriver notes no entry as committed that is only durable", async () => {
+    const { store, receive } = await open();
+    const noted: number[] = [];
+    Object.assign(store, { noteCommitted: (index: number) => noted.push(index) });
+    await receive("append", { entries: [entry(2, 1), entry(3, 1)], commit: 2 });
+    assert.equal(Math.max(...noted), 2);
+  });
+
+  it("RaftDriver stops, and reports that once, if the store finds its log corrupt", async () => {
+    const { driver, gates, receive, fatal, clock } = await open();
+    gates.write.error = new AgentError("wal-corrupt", { message: "corrupt" });
+    await receive("append", { entries: [entry(2, 1)] });
+    assert.deepEqual([fatal, clock.pending], [[gates.write.error], 0]);
+    await assert.rejects(driver.readIndex(), { code: "closed" });
+  });
+
+  it("RaftDriver reports a store that could only be read at the start", async () => {
+    const { driver } = await open({
+      servers: "abc",
+      driver: {
+        writeFailure: "read-only",
+        store: Object.assign(new MemoryRaftStore(), { write: () => new Promise<void>(() => {}) }),
+      },
+    });
+    assert.equal(driver.writeFailure, "read-only");
   });
 });

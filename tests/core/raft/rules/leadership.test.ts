@@ -178,6 +178,12 @@ describe("Raft's rules for membership changes", () => {
     );
   });
 
+  it("a Raft follower keeps its configuration when only later entries are truncated", () => {
+    const server = follower({ terms: [1] });
+    server.receive("c", "append", { term: 2, entries: [entry(2, 2)] });
+    assert.deepEqual(server.events("configuration"), []);
+  });
+
   it("a Raft follower ignores an unreadable configuration, and a command that looks like one", () => {
     const server = follower();
     const entries = [

@@ -334,6 +334,18 @@ describe("Raft's flow control", () => {
     assert.deepEqual(appendsToB(server), ["2:3"]);
   });
 
+  it("a Raft leader frees exactly the bytes of the acknowledged messages", () => {
+    const server = leader({ limits: { appendEntriesMax: 1, inflightBytesMax: 10 } });
+    server.propose(1, 9, 5, 4, 1, 1);
+    assert.deepEqual(appendsToB(server), ["2:3", "3:4"]);
+    server.acknowledge("b", 3);
+    assert.deepEqual(appendsToB(server), ["4:5"]);
+    server.acknowledge("b", 4);
+    assert.deepEqual(appendsToB(server), ["5:6", "6:7"]);
+    server.feed({ kind: "peerGone", peer: "x" });
+    assert.deepEqual(appendsToB(server), []);
+  });
+
   it("a Raft write is limited by writeBytesMax and by the driver's limit", () => {
     const server = leader({ limits: { writeBytesMax: 10 } });
     server.propose(5, 5, 5, 5, 5);
@@ -449,5 +461,40 @@ describe("Raft's rules for a failing disk", () => {
     assert.deepEqual([server.machine.role, server.machine.wakeAt], ["follower", Number.POSITIVE_INFINITY]);
     server.endWrite("writing");
     assert.equal(server.machine.wakeAt, 260);
+  });
+
+  it("a Raft follower repeats a truncation that happened while a write was failing", () => {
+    const server = follower({ terms: [1, 1] });
+    server.receive("b", "append", { previousIndex: 3, entries: [entry(4, 1)] });
+    server.beginWrite();
+    server.receive("c", "append", { term: 2, entries: [entry(2, 2), entry(3, 2)] });
+    server.endWrite("writeFailed");
+    const { truncateFrom, entries } = server.beginWrite().write;
+    assert.deepEqual([truncateFrom, entries], [2, [entry(2, 2), entry(3, 2)]]);
+  });
+
+  it("a Raft server drops the vote that was waiting for a failed write", () => {
+    const server = follower();
+    server.receive("b", "vote", { term: 2 });
+    failWrite(server);
+    server.sync();
+    assert.deepEqual(server.sent("voteReply"), []);
+  });
+
+  it("a Raft server that cannot write does not take new entries for those it had noted as committed", () => {
+    const server = follower({ restored: { committed: 2 } });
+    server.receive("b", "append", { entries: [entry(2, 1)] });
+    failWrite(server);
+    assert.equal(server.machine.commitIndex, 1);
+  });
+
+  it("RaftMachine throws if its driver takes two writes at once, or confirms another than the one in flight", () => {
+    const server = follower();
+    const confirmations = ["written", "writeFailed"] as const;
+    for (const kind of confirmations) assert.throws(() => server.feed({ kind, ticket: 1 }), /in flight/);
+    server.receive("b", "append", { entries: [entry(2, 1)] });
+    const { ticket } = server.beginWrite();
+    assert.throws(() => server.beginWrite(), /in flight/);
+    for (const kind of confirmations) assert.throws(() => server.feed({ kind, ticket: ticket + 1 }), /in flight/);
   });
 });

@@ -1,3 +1,4 @@
+import { RaftLog } from "../../../../core/raft/log.ts";
 import { decodeConfiguration } from "../../../../core/raft/membership.ts";
 import type { SnapshotPoint } from "../../../../core/raft/messages.ts";
 import { isSnapshotDueOnSmallDisk, uncoveredBytesOf } from "../../../../core/raft/snapshots.ts";
@@ -52,6 +53,7 @@ describe("Raft's rules for installing a snapshot", () => {
         server.events("configuration").map(({ configuration }) => lettersOf(configuration)),
         ["abd"],
       );
+      assert.equal(machine.configurationIndex, 1);
       const { write, compactTo } = server.beginWrite();
       assert.deepEqual([write, compactTo, server.sent("appendReply")], [{ entries: [], truncateFrom: 1 }, index, []]);
       server.endWrite();
@@ -134,6 +136,22 @@ describe("Raft's rules for starting from a snapshot", () => {
       assert.throws(() => new Server({ restored: { entries: [entry(1, 2), last] } }), { code: "wal-corrupt" });
     const snapshot = { ...pointAt(1, 1), configuration: new Uint8Array(1) };
     assert.throws(() => new Server({ restored: { snapshot } }), { code: "snapshot-corrupt" });
+  });
+
+  it("a restarted Raft server takes no configuration from entries that its snapshot contradicts or covers", () => {
+    const contradicted = [entry(3, 1), configurationEntry(4, 1, "a")];
+    const covered = [configurationEntry(1, 1, "a"), entry(2, 2), entry(3, 2)];
+    for (const entries of [contradicted, covered]) {
+      const { machine } = new Server({ terms: [2], restored: { entries, snapshot: pointAt(3, 2) } });
+      assert.equal(lettersOf(machine.configuration), "abc");
+    }
+  });
+
+  it("a recovered Raft server ignores the old configurations, and may lose entries noted as committed", () => {
+    const recovered = { configuration: configurationOf("ab"), term: 9 };
+    const server = new Server({ terms: [1], restored: { committed: 2 }, recovered });
+    server.receive("b", "append", { term: 10, entries: [entry(2, 10)] });
+    assert.deepEqual([server.terms, lettersOf(server.machine.configuration)], [[1, 10], "ab"]);
   });
 
   it("the bootstrap configuration is ignored by a Raft server that has a snapshot", () => {
@@ -230,6 +248,20 @@ describe("Raft's rules for compacting the log", () => {
     }
   });
 
+  it("a Raft leader starts no second snapshot transfer when the receiver exits, and resumes after what it holds", () => {
+    for (const hasExited of [true, false]) {
+      const server = aheadOfC({ trailingBytesMax: 10 });
+      purgedBySnapshot(server);
+      server.receive("c", "appendReply", { index: 5, cannotWrite: true });
+      server.feed({ kind: "unreachable", peer: "c" });
+      server.discardOutput();
+      if (hasExited) server.feed({ kind: "peerGone", peer: "c" });
+      assert.equal(server.machine.progressOf("c")?.state, "snapshot");
+      server.feed({ kind: "snapshotSent", to: "c", ok: false, index: 0 });
+      assert.equal(server.machine.progressOf("c")?.next, hasExited ? 1 : 6);
+    }
+  });
+
   it("a Raft server asks for one snapshot at a time, and again after a failure", () => {
     const server = follower({ terms: [1, 1, 1], limits: { snapshotThreshold: 2 } });
     server.receive("b", "heartbeat", { commit: 4 });
@@ -241,7 +273,7 @@ describe("Raft's rules for compacting the log", () => {
       [2, 4],
     );
     server.feed({ kind: "snapshotTaken", index: 2 });
-    assert.equal(server.machine.appliedBytes, 2);
+    assert.deepEqual([server.machine.snapshotIndex, server.machine.appliedBytes], [2, 2]);
   });
 
   it("on a small disk, a Raft snapshot is due when the log has filled its share or the state has shrunk", () => {
@@ -256,5 +288,28 @@ describe("Raft's rules for compacting the log", () => {
     assert.deepEqual([isDue(mib, 0, 1, large), isDue(mib, 0, undefined, { ...large, snapshotIndex: 12 })], [false, false]);
     const small = { snapshotBytes: mib / 2 };
     assert.deepEqual([isDue(mib, 0, undefined, small), isDue(mib, 1, undefined, small)], [true, false]);
+  });
+
+  it("RaftLog throws rather than skip an index, remove a committed entry or purge what no snapshot covers", () => {
+    const misuses: ((log: RaftLog) => unknown)[] = [
+      (log) => log.append(entry(7, 2)),
+      (log) => log.append(entry(6, 1)),
+      (log) => log.truncate(4),
+      (log) => log.truncate(6),
+      (log) => log.commitTo(3),
+      (log) => log.commitTo(6),
+      (log) => log.appliedTo(1),
+      (log) => log.appliedTo(5),
+      (log) => log.durableTo(6),
+      (log) => log.snapshotTo(3),
+      (log) => log.purge(3),
+      (log) => log.replace(4, 2),
+      (log) => log.slice(1, 5, 1, 1),
+    ];
+    for (const misuse of misuses) {
+      const { log } = RaftLog.restore([entry(3, 2), entry(4, 2), entry(5, 2)], { index: 2, term: 1 });
+      log.commitTo(4);
+      assert.throws(() => misuse(log), /assertion failed/, String(misuse));
+    }
   });
 });
