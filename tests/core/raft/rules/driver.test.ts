@@ -139,6 +139,12 @@ describe("the requests of a RaftDriver", () => {
     assert.deepEqual(await second, { index: 5, result: "z" });
   });
 
+  it("RaftDriver resolves each of thousands of waiting proposals with its own index", async () => {
+    const { driver } = await open({ servers: "a", driver: { apply: () => [] } });
+    const results = await Promise.all(Array.from({ length: 5000 }, () => driver.propose(new Uint8Array(0))));
+    assert.ok(results.every(({ index }, at) => index === at + 3));
+  });
+
   it("RaftDriver.readIndex waits for the heartbeat round, and then for the state machine", async () => {
     const { driver, receive, gates, sent, sumOf } = await openLeader();
     await receive("heartbeatReply");
@@ -622,5 +628,43 @@ describe("the disk of a RaftDriver", () => {
       },
     });
     assert.equal(driver.writeFailure, "read-only");
+  });
+
+  it("RaftDriver.takeSnapshot saves the state as it was at the call, however late the store reads it", async () => {
+    let state = "before";
+    const content = {
+      async *capture() {
+        yield utf8(state);
+      },
+      restore: async () => {},
+    };
+    const { driver, snapshots } = await open({ servers: "a", driver: { content } });
+    const saving = driver.takeSnapshot();
+    state = "after";
+    const parts: string[] = [];
+    for await (const part of snapshots.read(await saving)) parts.push(text(part));
+    assert.deepEqual(parts, ["before"]);
+  });
+
+  it("RaftDriver measures how long a write, a snapshot and the handling of a message take", async () => {
+    const { driver, gates, clock, receive, sumOf } = await open();
+    await clock.advance(100);
+    gates.write.close();
+    await receive("append", { entries: [entry(2, 1)], commit: 2 });
+    await clock.advance(3);
+    await gates.write.open();
+    gates.save.close();
+    void driver.takeSnapshot();
+    await clock.advance(4);
+    await gates.save.open();
+    assert.deepEqual(["rpc.appendEntries.storeLogs", "snapshot.persist", "rpc.appendEntries"].map(sumOf), [3, 4, 0]);
+  });
+
+  it("RaftDriver keeps the disk's own error as the reason while it installs a snapshot in memory", async () => {
+    const { driver, gates, receive } = await open();
+    gates.write.error = diskFull;
+    await receive("append", { entries: [entry(2, 1)] });
+    await receive("snapshotChunk");
+    assert.deepEqual([driver.state().appliedIndex, driver.writeFailure], [9, "disk full"]);
   });
 });

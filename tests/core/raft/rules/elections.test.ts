@@ -1,7 +1,7 @@
 import { raftTiming } from "../../../../core/raft/messages.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
-import { candidate, configurationOf, follower, leader, Server, timing } from "./server.ts";
+import { candidate, configurationOf, entry, follower, leader, Server, timing } from "./server.ts";
 
 /** The answers to vote requests, after the disk has caught up. */
 function votesOf(server: Server): string[] {
@@ -30,6 +30,13 @@ describe("Raft's rules for voting", () => {
       assert.deepEqual(votesOf(server), [granted ? "b granted" : "b refused"]);
       assert.deepEqual([server.machine.term, server.machine.votedFor], [5, granted ? "b" : undefined]);
     }
+  });
+
+  it("a Raft server compares a candidate's log with its own entries that are not durable yet, too", () => {
+    const server = follower();
+    server.receive("b", "append", { entries: [entry(2, 1)], commit: 2 });
+    server.receive("c", "vote", { term: 2, lastIndex: 1, lastTerm: 1, transfer: true });
+    assert.deepEqual(votesOf(server), ["c refused"]);
   });
 
   it("a Raft server stores its vote before it answers, even if its term is already durable", () => {
@@ -375,6 +382,33 @@ describe("Raft's election timeouts", () => {
       server.receive("b", "heartbeat", { timeout });
       assert.equal(server.machine.heartbeatTimeout(0), used);
     }
+  });
+
+  it("a Raft follower doubles a silence into its timeout only if it had given up on a living leader", () => {
+    for (const [hasGivenUp, silence, timeout] of [
+      [false, 200, 160],
+      [true, 200, 400],
+      [true, 2000, 1000],
+      [true, 2001, 160],
+    ] as const) {
+      const server = new Server({ timing: adaptive });
+      server.now = 10;
+      server.receive("b", "heartbeat", { timeout: 160 });
+      if (hasGivenUp) server.wake();
+      server.now = 10 + silence;
+      server.receive("b", "heartbeat", { timeout: 160 });
+      assert.equal(server.machine.heartbeatTimeout(server.now), timeout);
+    }
+  });
+
+  it("the rounds of an early Raft pre-vote grow, and forget the leader within two fixed timeouts", () => {
+    const server = new Server({ timing: adaptive });
+    server.receive("b", "heartbeat", { timeout: 200 });
+    const rounds = Array.from({ length: 5 }, () => {
+      server.wake();
+      return `${server.now} ${server.machine.leader}`;
+    });
+    assert.deepEqual(rounds, ["200 b", "400 b", "800 b", "1400 undefined", "2400 undefined"]);
   });
 
   it("a Raft learner forgets a silent leader after two heartbeat timeouts, and never campaigns", () => {

@@ -91,6 +91,35 @@ describe("Raft's rules for reads", () => {
     assert.deepEqual([server.machine.leaseValid(209, 209), server.machine.leaseValid(210, 210)], [true, false]);
   });
 
+  it("a paused Raft leader asks its followers once more, and steps down if they do not answer", () => {
+    const server = leader();
+    server.wake(300);
+    assert.deepEqual([server.machine.role, server.sent("heartbeat").length], ["leader", 2]);
+    server.wake(351);
+    assert.equal(server.machine.role, "follower");
+  });
+
+  it("a Raft leader hands over after two pauses within 12 timeouts, unless they began with its term", () => {
+    for (const [first, second, handsOver] of [
+      [600, 1799, true],
+      [600, 1800, false],
+      [599, 700, false],
+    ] as const) {
+      const server = leader();
+      server.wake(first);
+      server.now++;
+      server.receive("b", "heartbeatReply");
+      server.wake(second);
+      assert.deepEqual([server.machine.role, server.machine.isTransferring], ["leader", handsOver]);
+    }
+  });
+
+  it("a Raft leader that is the only voter goes on although its learners are silent", () => {
+    const server = leader({ servers: "aB" });
+    while (server.now < 300) server.wake();
+    assert.deepEqual([server.machine.role, server.hasLease], ["leader", true]);
+  });
+
   it("a Raft leader steps down one lease after it last heard from a majority of voters that can write", () => {
     const server = leader({ servers: "abcdeF" });
     for (let now = 110; now <= 150; now += 10) {
@@ -259,8 +288,8 @@ describe("Raft's rules for leadership transfer", () => {
     const server = leader();
     server.feed({ kind: "transfer", to: "c" });
     server.sync();
-    server.acknowledge("b");
     server.receive("c", "appendReply", { index: 3, cannotWrite: true });
+    server.acknowledge("b");
     assert.deepEqual([server.machine.commitIndex, successors(server)], [3, []]);
     server.acknowledge("c");
     assert.deepEqual(successors(server), ["c"]);

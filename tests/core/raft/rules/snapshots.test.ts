@@ -79,6 +79,16 @@ describe("Raft's rules for installing a snapshot", () => {
     assert.deepEqual([server.machine.durableIndex, server.sent("appendReply")], [0, []]);
   });
 
+  it("a Raft follower still discards its stored log if a write fails after a snapshot has replaced it", () => {
+    const server = followerOfB();
+    server.receive("b", "append", { previousIndex: 4, previousTerm: 2, entries: [entry(5, 2)] });
+    server.beginWrite();
+    install(server, pointAt(3, 3));
+    server.endWrite("writeFailed");
+    const { write, compactTo } = server.beginWrite();
+    assert.deepEqual([write.truncateFrom, compactTo], [1, 3]);
+  });
+
   it("a Raft follower acknowledges a snapshot only to the leader and in the term that sent it", () => {
     for (const sender of [
       { from: "c", term: 3 },
@@ -120,6 +130,17 @@ describe("Raft's rules for starting from a snapshot", () => {
     const { machine } = new Server({ terms: [2], restored: { entries, snapshot: pointAt(3, 2), compacted: 1 } });
     assert.deepEqual([machine.firstIndex, machine.appliedIndex, machine.commitIndex, machine.durableIndex], [2, 3, 3, 4]);
     assert.deepEqual([machine.termAt(1), lettersOf(machine.configuration), machine.isWriteDue], [undefined, "abcd", false]);
+  });
+
+  it("a restarted Raft server has the same last entry wherever its log begins around its snapshot", () => {
+    for (const first of [2, 3, 4]) {
+      const entries = [entry(2, 2), entry(3, 2), entry(4, 3)].slice(first - 2);
+      const { machine } = new Server({ terms: [3], restored: { entries, snapshot: pointAt(3, 2) } });
+      assert.deepEqual(
+        [machine.firstIndex, machine.lastIndex, machine.termAt(3), machine.entryAt(4)],
+        [first, 4, 2, entry(4, 3)],
+      );
+    }
   });
 
   it("a restarted Raft server discards a log that contradicts its snapshot", () => {
@@ -311,5 +332,33 @@ describe("Raft's rules for compacting the log", () => {
       log.commitTo(4);
       assert.throws(() => misuse(log), /assertion failed/, String(misuse));
     }
+  });
+
+  it("RaftLog packs applied entries into shared buffers of 64 KiB, except for the newest 512", () => {
+    const entries = Array.from({ length: 2100 }, (_, at) => entry(at + 1, 1, 256));
+    const { log } = RaftLog.restore(entries, undefined);
+    log.commitTo(2100);
+    const packedAfter = (applied: number): number => {
+      log.appliedTo(applied);
+      return entries.filter((original) => log.entryAt(original.index) !== original).length;
+    };
+    assert.deepEqual([1023, 1024, 1535, 1536].map(packedAfter), [0, 512, 512, 1024]);
+    assert.equal(log.entryAt(1)?.data.buffer.byteLength, 64 * 1024);
+  });
+
+  it("a Raft server whose disk is slow drops its applied entries once the unwritten ones are too large", () => {
+    const server = follower({ terms: [1], limits: { snapshotBytesThreshold: 10 } });
+    server.receive("b", "append", { previousIndex: 2, entries: [entry(3, 1, 9), entry(4, 1, 1)], commit: 4 });
+    server.beginWrite();
+    server.now += 10;
+    const { machine } = server;
+    server.apply(3);
+    assert.deepEqual([machine.cannotWrite, machine.lacksSnapshot, machine.firstIndex], [false, false, 1]);
+    server.apply(4);
+    assert.deepEqual([machine.cannotWrite, machine.lacksSnapshot, machine.firstIndex, machine.appliedBytes], [true, true, 5, 0]);
+    server.endWrite();
+    assert.equal(machine.cannotWrite, true);
+    server.feed({ kind: "snapshotTaken", index: 4 });
+    assert.equal(server.beginWrite().compactTo, 4);
   });
 });
