@@ -81,13 +81,29 @@ export function runAgent(options: RunAgentOptions): Promise<number> {
 }
 
 /**
- * Adds advice to a permission error. Often root has copied the files, or has run the agent before.
+ * Advice for the system's errors that often keep an agent from starting. The first match counts.
  */
+const startErrorRemedies: readonly (readonly [reason: RegExp, remedy: string])[] = [
+  [/bind: address already in use$/, "Another agent may be running. Stop it, or give this agent its own ports and addresses"],
+  [/bind: cannot assign requested address$/, "Set -bind and -client to addresses that this machine has"],
+  [
+    /bind: permission denied$/,
+    "A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket needs a directory that the agent's user can write to",
+  ],
+  [
+    /the data directory .*: permission denied$/,
+    "Set -data-dir to a directory that only this agent uses, and that its user owns with all the files in it",
+  ],
+  // Often root has copied the files, or has run the agent before.
+  [
+    /: permission denied$/,
+    "The agent must be able to read its configuration and keys (chown -R root:GROUP CONFIG_DIR; chmod -R g+rX CONFIG_DIR), and must own its data directory and its log files",
+  ],
+];
+
 function withRemedy(reason: string): string {
-  if (!reason.endsWith(": permission denied")) return reason;
-  return reason.endsWith("bind: permission denied")
-    ? `${reason}. A port below 1024 needs the capability CAP_NET_BIND_SERVICE, and a Unix socket needs a directory that the agent's user can write to`
-    : `${reason}. The agent must be able to read its configuration and keys (chown -R root:GROUP DIR; chmod -R g+rX DIR), and own its data and log (chown -R USER DIR)`;
+  const remedy = startErrorRemedies.find(([pattern]) => pattern.test(reason))?.[1];
+  return remedy === undefined ? reason : `${reason}. ${remedy}`;
 }
 
 async function run(given: RunAgentOptions, output: AgentOutput): Promise<number> {

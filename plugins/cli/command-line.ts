@@ -74,7 +74,8 @@ async function dispatch(context: DispatchContext, words: Words): Promise<number>
     unknown(context, "", first);
     if (args.some((word) => pluginFlag.test(word)))
       printError(context, `Put -plugin before the command: consul -plugin FILE ${first}`);
-    else context.host.stderr(`\n${rootHelp(context.table)}`);
+    // The list of commands is so long that it would push the message off the screen.
+    else printError(context, 'Run "consul help" for a list of commands.');
     return 127;
   }
   if (words.help) return showHelp(context, entry);

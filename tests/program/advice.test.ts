@@ -9,6 +9,12 @@ describe("hints in error messages", () => {
     assert.match(stderr, /^==> data_dir cannot be empty\n.*consul agent -dev\n.*-data-dir/);
   });
 
+  it("`consul agent` with an address that the machine does not have names the flags to change", async () => {
+    const { code, stdout } = await run(consulPath, ["agent", "-dev", "-bind=192.0.2.1"]);
+    assert.equal(code, 1);
+    assert.match(stdout, /cannot assign requested address\. Set -bind and -client/);
+  });
+
   it("GET /ui with the UI disabled returns 404 with a hint about -ui, unlike other unknown paths", async () => {
     const agent = await RunningAgent.start({ args: ["-dev", "-ui=false"] });
     try {

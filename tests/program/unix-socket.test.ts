@@ -35,7 +35,7 @@ describe("an agent at a Unix socket", () => {
     const ports = (await freePorts(4)).map((port, at) => `-${["dns", "server", "serf-lan", "serf-wan"][at]}-port=${port}`);
     const third = await run(consulPath, ["agent", "-dev", "-hcl", `addresses { http = "unix://${socket}" }`, ...ports]);
     assert.equal(third.code, 1);
-    assert.match(third.stdout, /listen unix .*: bind: address already in use/);
+    assert.match(third.stdout, /listen unix .*: bind: address already in use\. Another agent may be running/);
     assert.match((await members()).stdout, /^second /m);
     await second.stop();
   });

@@ -96,6 +96,10 @@ describe("the server packages", { skip }, () => {
     });
   }
 
+  it("`consul validate` finds no missing directory before the service's first start", async () => {
+    assert.doesNotMatch(await system.type("consul validate /etc/consul.d 2>&1"), /needs the directory/);
+  });
+
   it("`systemctl start consul` fails with an invalid configuration", async () => {
     await configure("server", "sever = true");
     await assert.rejects(system.type("systemctl start consul"));
@@ -107,6 +111,11 @@ describe("the server packages", { skip }, () => {
     await system.type("chmod 600 /etc/consul.d/server.hcl; systemctl start --no-block consul");
     await system.retry("journalctl | grep 'server.hcl: permission denied.*chown -R'");
     await system.type("systemctl stop consul; chown -R root:consul /etc/consul.d; chmod -R u=rwX,g=rX,o= /etc/consul.d");
+  });
+
+  it("an agent that may not write to its data directory suggests another one, and no change of its owner", async () => {
+    const output = await system.type("! runuser -u consul -- consul agent -data-dir /etc -bind 127.0.0.1 2>&1");
+    assert.match(output, /permission denied\. Set -data-dir to a directory/);
   });
 
   it("the systemd service runs a server as the consul user, with a log file", async () => {
@@ -206,6 +215,21 @@ describe("the server packages", { skip }, () => {
 
   it("purging the Debian package leaves a later tarball installation enabled, with its logs", async () => {
     await system.type("/tmp/proconsul.postrm purge && systemctl is-enabled consul && test -d /var/log/consul");
+  });
+
+  it("the tarball's scripts print their usage and change nothing if they are given an argument", async () => {
+    const inode = "stat -c %i /usr/local/bin/consul";
+    const installed = await system.type(inode);
+    for (const script of ["install", "uninstall"]) {
+      assert.match(await system.type(`/tmp/proconsul-*/${script} --help`), new RegExp(`^Usage: ${script}\n`));
+      await assert.rejects(system.type(`/tmp/proconsul-*/${script} --dry-run`));
+    }
+    assert.equal(await system.type(inode), installed);
+    assert.equal(await unit("ActiveState"), "active");
+  });
+
+  it("the tarball's uninstall script refuses to run without root", async () => {
+    assert.match(await system.type("! runuser -u consul -- /tmp/proconsul-*/uninstall 2>&1"), /only root can uninstall/);
   });
 
   it("the tarball's uninstall script stops the agent and removes the installed files", async () => {
