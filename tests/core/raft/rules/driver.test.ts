@@ -667,4 +667,19 @@ describe("the disk of a RaftDriver", () => {
     await receive("snapshotChunk");
     assert.deepEqual([driver.state().appliedIndex, driver.writeFailure], [9, "disk full"]);
   });
+
+  it("RaftDriver.onDiskMeasured keeps a snapshot due while the state machine is being replaced", async () => {
+    const disk = { logShareBytes: 1e6, stateBytes: 5, hasRoomForSnapshot: false };
+    const { driver, gates, receive } = await open({ limits: { snapshotThreshold: 1 }, driver: { smallDisk: () => disk } });
+    await receive("heartbeat", { commit: 1 });
+    gates.restore.close();
+    await receive("snapshotChunk");
+    disk.hasRoomForSnapshot = true;
+    driver.onDiskMeasured();
+    gates.restore.error = new AgentError("cancelled", { message: "interrupted" });
+    await gates.restore.open();
+    driver.onDiskMeasured();
+    await settle();
+    assert.equal(driver.state().snapshotIndex, 1);
+  });
 });

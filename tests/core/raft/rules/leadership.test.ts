@@ -99,6 +99,18 @@ describe("Raft's rules for reads", () => {
     assert.equal(server.machine.role, "follower");
   });
 
+  it("a Raft leader counts as paused only if it wakes more than a heartbeat interval late", () => {
+    for (const [now, role] of [
+      [170, "follower"],
+      [171, "leader"],
+    ] as const) {
+      const server = leader();
+      server.wake(150);
+      server.wake(now);
+      assert.equal(server.machine.role, role);
+    }
+  });
+
   it("a Raft leader hands over after two pauses within 12 timeouts, unless they began with its term", () => {
     for (const [first, second, handsOver] of [
       [600, 1799, true],
@@ -361,5 +373,19 @@ describe("Raft's rules for leadership transfer", () => {
       server.endWrite("writeFailed");
       assert.deepEqual(successors(server), [successor]);
     }
+  });
+
+  it("a Raft leader whose disk hangs does not replace a transfer that is under way", () => {
+    const server = leader();
+    server.propose(1);
+    server.beginWrite();
+    server.acknowledge("bc");
+    while (server.now < 200) {
+      server.wake();
+      server.receive("b", "heartbeatReply");
+      if (server.now === 150) server.feed({ kind: "transfer", to: "c" });
+    }
+    server.acknowledge("bc");
+    assert.deepEqual(successors(server), ["c"]);
   });
 });

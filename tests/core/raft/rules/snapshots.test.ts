@@ -269,6 +269,18 @@ describe("Raft's rules for compacting the log", () => {
     }
   });
 
+  it("a Raft leader resumes sending entries as soon as a follower acknowledges the last purged one", () => {
+    const server = aheadOfC({ trailingBytesMax: 10 });
+    purgedBySnapshot(server);
+    server.feed({ kind: "unreachable", peer: "c" });
+    server.discardOutput();
+    const states = [11, 12].map((index) => {
+      server.acknowledge("c", index);
+      return server.machine.progressOf("c")?.state;
+    });
+    assert.deepEqual(states, ["snapshot", "replicate"]);
+  });
+
   it("a Raft leader starts no second snapshot transfer when the receiver exits, and resumes after what it holds", () => {
     for (const hasExited of [true, false]) {
       const server = aheadOfC({ trailingBytesMax: 10 });
