@@ -186,8 +186,11 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   it("`consul migrate check` reports what will migrate from a running Consul cluster", async () => {
     const { code, stdout } = await client.consul(["migrate", "check"]);
     assert.match(stdout, /servers of Consul 1\.8\.7 in dc1: 3\n/);
-    assert.match(stdout, /Will move:\n {2}nodes: 5\n[\s\S]* {2}keys: 2\n {2}sessions: 2\n/);
-    assert.match(stdout, /Will not move:\n {2}nothing\n\nDepends on Envoy:\n {2}nothing\n\nEverything moves\.\n$/);
+    assert.match(stdout, /Will be migrated:\n {2}nodes: 5\n[\s\S]* {2}keys: 2\n {2}sessions: 2\n/);
+    assert.match(
+      stdout,
+      /Will not be migrated:\n {2}nothing\n\nDepends on Envoy:\n {2}nothing\n\nEverything can be migrated\.\n$/,
+    );
     assert.equal(code, 0);
   });
 
@@ -204,7 +207,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
   it("`consul migrate in` moves loaded Consul servers to Proconsul without lost writes or wrong responses", async () => {
     await stopAndSave(servers, join(folder, "moving.snap"));
     const early = await Promise.all(names.map((name) => migrate("in", name, "early.snap", "-dry-run")));
-    assert.ok(early.filter(({ stderr }) => /not the cluster's last state/.test(stderr)).length >= 2, "a majority refuses it");
+    assert.ok(early.filter(({ stderr }) => /The snapshot is outdated/.test(stderr)).length >= 2, "a majority refuses it");
     await migrateAll("in", firstHosts, "moving.snap");
     servers = await startServers(consulPath, firstHosts);
     await expectUndisturbed("there");
@@ -251,7 +254,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     await application.progresses();
 
     await stopAndSave(servers, join(folder, "back.snap"));
-    assert.match((await migrate("back", "s1", "backup.snap")).stderr, /not the cluster's last state/);
+    assert.match((await migrate("back", "s1", "backup.snap")).stderr, /The snapshot is outdated/);
     await migrateAll("back", laterHosts, "back.snap");
     // A leader of Consul removes the nodes that it has not met yet, and ends their sessions.
     const { s1: firstHost, ...otherHosts } = laterHosts;

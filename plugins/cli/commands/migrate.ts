@@ -109,19 +109,19 @@ agent:read.`,
     if (voters === 1) {
       printLine(
         context,
-        `Saved ${file} at index ${trial.meta.index}. This server forms a quorum by itself: stop it now, and any others.`,
+        `Saved ${file} at index ${trial.meta.index}. This server is the only voter, so it can still accept writes that are not in the snapshot. Stop it now, and stop any other servers.`,
       );
       return 0;
     }
     printLine(
       context,
-      `This server leads. Stop all other servers now, with ${leadership.signal} and not with "consul leave". Waiting for that...`,
+      `This server is the leader. Stop all other servers now with ${leadership.signal}. Do not use "consul leave". Waiting for the leader to step down...`,
     );
     const lastCommit = await awaitStepDown(context, api, leadership);
     const last = await fetchSnapshot(api, { stale: "" });
     const content = await orFail("Error verifying snapshot", rewriteArchiveMeta(context, last, { lastCommit }));
     const { meta } = await saveVerifiedSnapshot(context, file, content);
-    printLine(context, `Saved ${file} at index ${meta.index}. Stop this server, too, and copy the file to all servers.`);
+    printLine(context, `Saved ${file} at index ${meta.index}. Now stop this server as well, and copy the file to all servers.`);
     return 0;
   },
 });
@@ -173,8 +173,9 @@ ${moveRules}`,
       })(),
     );
     const { meta, summary } = verified;
-    if (summary?.dropped.size) printError(context, `Note: these are left behind: ${formatDroppedRecords(summary)}`);
-    if (summary?.virtualIps) printError(context, `Note: left behind are ${virtualIpsNote(summary.virtualIps)}`);
+    if (summary?.dropped.size) printError(context, `Note: these records will not be migrated: ${formatDroppedRecords(summary)}`);
+    if (summary?.virtualIps)
+      printError(context, `Note: these records will not be migrated: ${virtualIpsNote(summary.virtualIps)}`);
     const fill = async (folder: string): Promise<void> => {
       const put = async (name: string, bytes: Bytes): Promise<void> => {
         const path = folder + name.slice("raft".length);
@@ -215,7 +216,9 @@ ${moveRules}`,
     const verified = await orFail("Error verifying snapshot", verifyArchive(context.crypto, archive));
     const { meta } = verified;
     if (meta.release === undefined)
-      throw new CommandError("This snapshot was saved by Consul. It lacks the writes that were made since then. Save a new one");
+      throw new CommandError(
+        'This snapshot was saved by Consul, so it does not contain the writes that Proconsul has accepted. Save a new snapshot from the Proconsul servers with "consul migrate save"',
+      );
     const settings = await loadServerSettings(call);
     const inventory = new SnapshotInventory();
     const restored = dryRunRestore(context.crypto, archive, verified, (row) => inventory.add(row));
@@ -224,7 +227,10 @@ ${moveRules}`,
     const code = await move(call, { to: "Consul", settings, snapshot: { content, meta, inventory }, fill });
     const joinCodes = `${settings.dataDir}/join-codes`;
     if ((await listDirectory(context.host, joinCodes)).length > 0)
-      printError(context, `Note: this server has settings from a join code, in ${joinCodes}. Add them to Consul's configuration`);
+      printError(
+        context,
+        `Note: this server got settings from a join code, and stores them in ${joinCodes}. Consul does not read that directory, so add them to Consul's configuration`,
+      );
     return code;
   },
 });
@@ -254,14 +260,14 @@ function warnOfSecondaries(context: CliContext, { config }: ServerSettings, drop
   if (losses.length === 0 || (config !== undefined && !isPrimaryDatacenter(config))) return;
   const role =
     config === undefined
-      ? "Not checked: whether this is the primary datacenter. If so,"
+      ? "Not checked: whether this is the primary datacenter. If it is,"
       : "Warning: this is the primary datacenter, so";
-  printError(context, [`${role} all secondary datacenters lose these with -partial:`, ...losses].join("\n  "));
+  printError(context, [`${role} -partial also removes these records from all secondary datacenters:`, ...losses].join("\n  "));
 }
 
 async function fetchSnapshot(api: Api, query: Readonly<Record<string, string>> = {}): Promise<Bytes> {
   const request = api.request({ method: "GET", path: "/v1/snapshot", query, responseBytesMax: archiveBytesMax });
-  return (await orFail("Error fetching a snapshot, which needs acl:write if ACLs are on", request)).body;
+  return (await orFail("Error fetching a snapshot (with ACLs, the token needs acl:write)", request)).body;
 }
 
 async function move(
@@ -275,8 +281,11 @@ async function move(
   const isNew = await migrateDataDirectory(context, { ...what, isDryRun, isForced });
   const { index, servers } = what.snapshot.meta;
   const saved = new Date(savedAt(what.snapshot.meta)).toUTCString();
-  const outcome = !isNew ? "Had already prepared" : isDryRun ? "Changed nothing. Would prepare" : "Prepared";
-  printLine(context, `${outcome} ${dataDir} for ${what.to}, with the state of ${saved} (index ${index}) and these servers:`);
+  const outcome = !isNew ? "Already prepared" : isDryRun ? "Dry run: nothing was changed. Would prepare" : "Prepared";
+  printLine(
+    context,
+    `${outcome} ${dataDir} for ${what.to}, using the snapshot from ${saved} (index ${index}), which lists these servers:`,
+  );
   for (const server of servers) printLine(context, `  ${server.id}  ${server.address}`);
   return 0;
 }

@@ -17,8 +17,8 @@ export function checkCapacity({ memory }: CliContext, requirements: ServerRequir
   const limits = memory?.limits() ?? unlimitedMemory;
   const assumed = Number.isFinite(limits.total) ? `${inMebibytes(limits.total)} of memory` : "unlimited memory";
   const lines = [
-    `Each server needs about ${inMebibytes(memoryMin.total)} of memory, better ${inMebibytes(memoryAdvised.total)}, and ${inMebibytes(diskBytes)} of disk space.`,
-    `Assumed: the servers have ${assumed}, like this command. If they have another limit, run it with CONSUL_MEMORY_MIB set to that.`,
+    `Each server needs about ${inMebibytes(memoryMin.total)} of memory (${inMebibytes(memoryAdvised.total)} recommended) and ${inMebibytes(diskBytes)} of disk space.`,
+    `This check assumes that the servers have ${assumed}, as this command does. If their limit is different, set CONSUL_MEMORY_MIB to it and run the command again.`,
   ];
   return { lines, shortage: describeMemoryShortage(requirements, limits) };
 }

@@ -33,7 +33,8 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   const { context, flags, occurrences } = call;
   const sources = sourcesFromFlags(occurrences.filter(({ name }) => name in configurationFlags));
   if (sources.files.length + sources.fragments.length === 0) {
-    if (!flags["data-dir"]) throw new CommandError("Missing -config-dir, the configuration of the server, or -data-dir");
+    if (!flags["data-dir"])
+      throw new CommandError("Pass the server's configuration with -config-dir, or its data directory with -data-dir");
     return { dataDir: flags["data-dir"], keys: [] };
   }
   let keys: readonly string[] = [];
@@ -46,10 +47,13 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   };
   const sections = pluginConfigKeys((await context.builtInPlugins?.()) ?? []);
   const config = await orFail(
-    "Proconsul refuses this configuration. Correct it. If the agent gets some settings as flags, pass them here with -data-dir and -hcl",
+    "Proconsul does not accept this configuration. If you start the agent with flags, pass those settings to this command with -data-dir and -hcl. Otherwise, correct this error",
     loadConfig({ ...sources, sections, defaultsFor }, context.host),
   );
-  if (!config.server) throw new CommandError("This is the configuration of a client agent, which needs no preparation");
+  if (!config.server)
+    throw new CommandError(
+      "This is the configuration of a client agent. Run this command only on servers; client agents need no preparation",
+    );
   if (config.dataDir === undefined) throw new CommandError("The configuration has no data_dir. Pass it with -data-dir");
   const address = formatAddress({ host: config.advertiseAddr, port: config.ports.server });
   return { dataDir: config.dataDir, config, keys, ...(hasAddress() && { address }) };
@@ -68,17 +72,18 @@ export function requireAcceptedSettings(context: CliContext, { config, keys }: S
   }
   printError(
     context,
-    `Not checked: keys that only some versions of Consul have, and those of services and checks. Run Consul's own "consul validate"`,
+    `Not checked: settings that only some versions of Consul support, and the definitions of services and checks. To check them, run "consul validate" with Consul's executable`,
   );
   const later = keysAfterConsul18();
   const unknown = keysUnknownToConsul();
   const newer = keys.filter((key) => later.has(key));
-  if (newer.length > 0) printError(context, `Note: these settings need a later Consul than 1.8: ${newer.join(", ")}`);
+  if (newer.length > 0)
+    printError(context, `Note: these settings require a version of Consul later than 1.8: ${newer.join(", ")}`);
   const refused = keys.filter((key) => unknown.has(key) || key in config.sections);
   if (config.plugins.length > 0) refused.push("plugins");
   const tokens = config.acl.issuesAgentTokens ? ", and set acl.tokens.agent and acl.tokens.dns instead" : "";
   if (refused.length > 0)
     throw new CommandError(
-      `Consul does not start with these settings of Proconsul: ${refused.join(", ")}. Remove them from the configuration${tokens}`,
+      `Consul will not start with these settings, which only Proconsul supports: ${refused.join(", ")}. Remove them from the configuration${tokens}`,
     );
 }

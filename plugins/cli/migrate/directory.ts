@@ -61,7 +61,8 @@ export const readFailed = "Error reading the data directory";
 export const lastSeenName = "server_metadata.json";
 
 export async function openDataDirectory(context: CliContext, options: DirectoryOptions): Promise<DataDirectory> {
-  if (context.dataFiles === undefined) throw new CommandError("This runtime has no disk.");
+  if (context.dataFiles === undefined)
+    throw new CommandError("This command needs a file system, which this runtime does not provide");
   const directory = { ...options, context, host: context.host, files: await context.dataFiles(), path: options.settings.dataDir };
   await orFail(readFailed, requireOwnDirectory(directory, directory.path));
   return directory;
@@ -75,7 +76,7 @@ export async function runPlan(
   { context, files, path, isDryRun, isForced }: DataDirectory,
   check: () => Promise<{ readonly reasons: readonly (string | undefined)[]; readonly plan: Plan }>,
 ): Promise<number> {
-  const lock = await orFail("Cannot prepare the directory", files.lock(path, { isDryRun }));
+  const lock = await orFail("Cannot lock the data directory", files.lock(path, { isDryRun }));
   try {
     const checked = await orFail(readFailed, check());
     const reasons = checked.reasons.filter((reason) => reason !== undefined);
@@ -83,7 +84,7 @@ export async function runPlan(
     for (const reason of reasons) printLine(context, `Ignored because of -force: ${reason}`);
     for (const step of checked.plan.steps) {
       printLine(context, `${isDryRun ? "Would" : "Will"} ${step.text}`);
-      if (!isDryRun) await orFail(`Cannot ${step.text}. Remove the cause, and repeat the command`, step.run());
+      if (!isDryRun) await orFail(`Cannot ${step.text}. Fix the following error, and then run the command again`, step.run());
     }
     return checked.plan.steps.length;
   } finally {
@@ -151,12 +152,16 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
   const names = await listDirectory(host, dataDir);
   const own = ["node-id", "serf"].find((name) => names.includes(name));
   if (own === undefined)
-    throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
+    throw new CommandError(
+      `${dataDir} is not the data directory of an agent: it contains neither a node-id file nor a serf directory`,
+    );
   if (await files.isForeign(`${dataDir}/${own}`))
-    throw new CommandError(`${dataDir}/${own} belongs to another user, who could not read the new files. Run this as that user`);
+    throw new CommandError(
+      `${dataDir}/${own} belongs to another user, who would not be able to read the files that this command creates. Run the command as that user`,
+    );
   if (names.includes("raft") && (await files.isMountPoint(`${dataDir}/raft`)))
     throw new CommandError(
-      `${dataDir}/raft is a mount point, which cannot be renamed. Copy the data directory with "cp -a", prepare the copy, replace the contents of this raft with those of the copy's, and remove ${lastSeenName} here`,
+      `${dataDir}/raft is a mount point, so it cannot be renamed. Instead, copy the data directory with "cp -a", and run this command on the copy. Then replace the contents of ${dataDir}/raft with the contents of the copy's raft directory, and remove ${dataDir}/${lastSeenName}`,
     );
 }
 
@@ -177,10 +182,11 @@ export async function checkStopped(directory: DataDirectory, written: string | u
   }
   const address = written === undefined ? undefined : parseAddress(written);
   const port = address === undefined ? "unreachable" : await probePort(context, address);
-  if (port === "open") return `This server still seems to run: its address ${written} accepts connections. Stop it first`;
+  if (port === "open")
+    return `This server seems to be running, because its address ${written} accepts connections. Stop it first`;
   if (port === "closed" || seesLocks) return undefined;
-  const silence = written === undefined ? "is unknown without its configuration" : `${written} does not answer`;
-  return `Cannot tell whether this server still runs: its lock cannot be seen from here, and its address ${silence}. If it has stopped, use -force`;
+  const silence = written === undefined ? "is unknown without its configuration" : `${written} does not respond`;
+  return `Cannot tell whether this server is still running: this command cannot test Consul's file lock, and the server's address ${silence}. If you are sure that it has stopped, use -force`;
 }
 
 export async function readRecord({ host, path }: DataDirectory, name: string): Promise<MoveRecord | undefined> {

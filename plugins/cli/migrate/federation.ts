@@ -23,8 +23,9 @@ export async function readFederation(api: Api, self: ExactJson, requested: strin
   const isOwnServer = name === own && fieldsOf(config)["ServerMode"] === true;
   // An agent without primary_datacenter names its own, and a client agent works without that key.
   const isKnown = own !== "" && (isOwnServer || others.length === 0 || (name === own && primary !== own));
-  const notChecked = isKnown ? [] : ["whether this is the primary datacenter: ask one of its servers"];
-  if (!isOwnServer && others.length > 0) notChecked.push("whether the servers federate through mesh gateways: ask one of them");
+  const notChecked = isKnown ? [] : ["whether this is the primary datacenter. Run this command against one of its servers"];
+  if (!isOwnServer && others.length > 0)
+    notChecked.push("whether the servers federate through mesh gateways. Run this command against a server");
   const probes = others.map((dc) =>
     api.getJson("/v1/status/leader", { dc }).then(
       (leader) => (leader === "" ? [`the datacenter ${dc}, which has no leader`] : []),
@@ -44,5 +45,8 @@ export function lossesOfSecondaries(dropped: ReadonlyMap<string, number>): reado
   const lost = [...dropped].flatMap(([name, count]) => (replicatedRecords.test(name) ? [`${name}: ${count}`] : []));
   return lost.length === 0
     ? []
-    : [...lost, "That includes the datacenters that stay on Consul. If one needs them, move the primary last."];
+    : [
+        ...lost,
+        "This also affects datacenters that stay on Consul. If one of them needs these records, migrate the primary last.",
+      ];
 }

@@ -24,46 +24,48 @@ export async function checkIdentity(
   const self = meta.servers.find((server) => server.id === id);
   const logged = log?.servers ?? [];
   const loggedSelf = logged.find((server) => server.id === id);
-  if (logged.length === 0) notChecked("whether the log has the servers of the snapshot, because it names none");
+  if (logged.length === 0) notChecked("whether the Raft log and the snapshot list the same servers, because the log lists none");
   else if (!logged.some((server) => meta.servers.some((other) => other.id === server.id)))
     reasons.push(
-      `The snapshot is of another cluster: it has none of the servers in the log of ${path}, which are at ${logged.map(({ address }) => address).join(", ")}. Use a snapshot of this cluster`,
+      `The snapshot is from another cluster. The Raft log in ${path} lists servers at ${logged.map(({ address }) => address).join(", ")}, and the snapshot contains none of their node IDs. Use a snapshot of this cluster`,
     );
   // The leader removes a server that is down, and that server's log never learns of it.
   else if (self === undefined && loggedSelf !== undefined)
-    printError(context, "Note: the cluster has removed this server. It has no vote until a leader adds it again");
+    printError(context, "Note: this server was removed from the cluster. It cannot vote until a leader adds it again");
   if (id === undefined && logged.length === 0)
-    reasons.push(`Cannot tell which cluster ${path} belongs to: it has no file node-id. Give its configuration with -config-dir`);
+    reasons.push(
+      `Cannot tell which cluster ${path} belongs to, because it has no node-id file and its Raft log lists no servers. Pass the server's configuration with -config-dir`,
+    );
   else if (id === undefined)
-    notChecked("this server's node ID, because there is no file node-id. Give node_id with -config-dir or -hcl");
+    notChecked("this server's node ID, because the data directory has no node-id file. Pass node_id with -config-dir or -hcl");
   else if (self === undefined && loggedSelf === undefined)
     reasons.push(
-      `The node ${id} of ${path} is not among the servers in the snapshot. Use a new snapshot of its cluster. If this server has left that cluster, leave it stopped, or use -force to let it join again`,
+      `This server (node ID ${id}, data directory ${path}) is not among the servers in the snapshot. Use a new snapshot of this server's cluster. If the server has left the cluster, either keep it stopped, or use -force so that it can join again`,
     );
 
   const datacenter = meta.servers.map((server) => inventory.nodes.get(server.id)?.datacenter).find(Boolean);
-  if (datacenter === undefined) notChecked("the datacenter, because the snapshot names none");
+  if (datacenter === undefined) notChecked("the datacenter, because the snapshot does not record one");
   else if (log?.datacenter !== undefined && log.datacenter !== datacenter)
     reasons.push(
-      `The snapshot is of the datacenter ${datacenter}, and the log in ${path} is of ${log.datacenter}. Use a snapshot of this cluster`,
+      `The snapshot is from the datacenter ${datacenter}, but the Raft log in ${path} is from ${log.datacenter}. Use a snapshot of this cluster`,
     );
   else if (config === undefined)
-    notChecked(`whether the server starts in the datacenter ${datacenter}. Pass -config-dir to check this`);
+    notChecked(`whether the server is configured for the datacenter ${datacenter}. Pass -config-dir to check this`);
   else if (config.datacenter !== datacenter)
     reasons.push(
-      `The snapshot is of the datacenter ${datacenter}, and the configuration is of ${config.datacenter}. If the agent gets it as a flag, give datacenter with -hcl`,
+      `The snapshot is from the datacenter ${datacenter}, but the server is configured for ${config.datacenter}. If you start the agent with -datacenter, pass that setting to this command with -hcl`,
     );
 
   if (settings.address === undefined)
-    notChecked("whether the server keeps its address. Give bind_addr or advertise_addr with -config-dir or -hcl");
-  else if (self === undefined) notChecked("whether the server keeps its address, because it was not found in the snapshot");
+    notChecked("whether the server keeps its address. Pass bind_addr or advertise_addr with -config-dir or -hcl");
+  else if (self === undefined) notChecked("whether the server keeps its address, because the snapshot does not list this server");
   else if (self.address !== settings.address)
     reasons.push(
-      `The snapshot has this server at ${self.address}, and the configuration at ${settings.address}. Keep the address until the cluster has moved. If the agent gets it as a flag, give it with -hcl`,
+      `This server's address is ${self.address} in the snapshot, but ${settings.address} in its configuration. Do not change the address until the migration is complete. If you set the address with a flag of the agent, pass that setting to this command with -hcl`,
     );
   if (self?.voter === true && config?.readReplica === true)
     reasons.push(
-      "This server is a voter in the snapshot, and its configuration makes it a read replica. Remove read_replica until the cluster has moved",
+      "This server is a voter in the snapshot, but it is configured as a read replica. Remove read_replica until the migration is complete",
     );
   return { reasons, datacenter, address: (self ?? loggedSelf)?.address ?? settings.address };
 }

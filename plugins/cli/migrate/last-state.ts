@@ -18,7 +18,7 @@ export async function findWriteAfterSnapshot(
   // Proconsul's log has indexes of its own. Consul's continues with those of the state.
   const after = program === "Consul" ? meta.index : (meta.logIndex ?? 0);
   const snapshot = await findNewestSnapshot(disk, folder);
-  if (snapshot !== undefined && snapshot.index > after) return `a later snapshot, ${snapshot.name}`;
+  if (snapshot !== undefined && snapshot.index > after) return `a newer snapshot (${snapshot.name})`;
   const savedBy: ConsulOrProconsul = meta.release === undefined ? "Consul" : "Proconsul";
   const lastCommit = savedBy === program ? meta.lastCommit : undefined;
   const servers = new Set(meta.servers.map(({ id }) => id));
@@ -33,7 +33,7 @@ export async function findWriteAfterSnapshot(
     if (first === undefined) continue;
     // The leader of a later term commits all entries that it finds in its log.
     if (lastCommit === undefined || first <= lastCommit.index || term > lastCommit.term)
-      return `a write at index ${first} of its log, and the snapshot ends at ${after}`;
+      return `a write at index ${first}, but the snapshot ends at index ${after}`;
   }
   return undefined;
 }

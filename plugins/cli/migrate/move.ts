@@ -88,7 +88,7 @@ export function savedAt({ id }: ArchiveMeta): number {
 }
 
 function outdated(what: string): string {
-  return `The snapshot is not the cluster's last state: ${what}. Start the servers again, and save a new one with "consul migrate save". To discard the later writes instead, use -force`;
+  return `The snapshot is outdated: ${what}. Start the servers again, and save a new snapshot with "consul migrate save". To discard the later writes instead, use -force`;
 }
 
 /** Makes every check, so that -force shows all that it ignores. */
@@ -100,7 +100,7 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
   const reasons: (string | undefined)[] = [];
   const unreadable = (error: unknown): undefined => {
     reasons.push(
-      `Cannot read the log in ${path}: ${messageOf(error)}. If the other servers accept the snapshot, use -force here`,
+      `Cannot read the Raft log in ${path}: ${messageOf(error)}. If all other servers accept the snapshot, use -force on this server`,
     );
   };
   const newest = current === undefined ? name : "raft";
@@ -114,17 +114,18 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
     // A restore continues at the index of the last change, which may be below the snapshot's.
     const isAfterThatMove = start !== undefined && snapshot.meta.term > start.term;
     if (index > snapshot.meta.index && !isAfterThatMove)
-      reasons.push(outdated(`${path}/${folder} was prepared with a later one, of index ${index}`));
+      reasons.push(outdated(`${path}/${folder} was prepared with a newer snapshot, which ends at index ${index}`));
   }
   if (current === to) reasons.push(await checkMissedMove(directory, move, log));
   else if (name === undefined)
     reasons.push(
-      `${path} has no log of ${from}, so the snapshot cannot be compared with it. If another command of "consul migrate" was interrupted, repeat that one. A client agent needs no preparation. For a server that has lost its log, use -force`,
+      `${path} contains no ${from} Raft log, so this command cannot check that the snapshot has all writes. If another "consul migrate" command was interrupted, run that command again. If this is a client agent, it needs no preparation. If this is a server that has lost its log, use -force`,
     );
   if (name !== undefined && log !== undefined) {
     const later = await findWriteAfterSnapshot(directory, `${path}/${name}`, from, snapshot.meta).catch(unreadable);
     if (later !== undefined) reasons.push(outdated(`${path}/${name} has ${later}`), checkLaterFiles(move));
-    if (!reasons.some(Boolean)) printLine(context, `Checked ${path}/${name}: the snapshot lacks none of its acknowledged writes`);
+    if (!reasons.some(Boolean))
+      printLine(context, `Checked ${path}/${name}: the snapshot contains every acknowledged write in this log`);
   }
   reasons.push(checkRelease(move));
   return { reasons: [...reasons, await checkSpace(directory, move)], address, datacenter };
@@ -140,13 +141,13 @@ function isMoveBackOfSeveralVoters({ to, snapshot }: MigrationOptions): boolean 
  */
 function checkLaterFiles(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move)) return undefined;
-  return "Another server would accept a later snapshot, and could then also lose writes that are made after the move. Use -force only if you prepare every server with this same file";
+  return "If another server is prepared with a newer snapshot than this one, that server can also lose writes that are made after the migration. Use -force only if you prepare every server with this same file";
 }
 
 /** 1.0.0-rc.1 lets Consul begin at the term 1, so a server that is prepared here outranks it. */
 function checkRelease(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
-  return "This cluster ran 1.0.0-rc.1. If that release has prepared another server, Consul can elect this one and lose all writes since the move. If Consul already runs, start this server with an empty data directory instead. Use -force only if this release prepares every server";
+  return "This cluster ran Proconsul 1.0.0-rc.1. If you prepared another server with that release, Consul can elect this server as its leader and lose all writes since the migration. If Consul is already running, start this server with an empty data directory instead. Use -force only if you prepare every server with the release that you are running now";
 }
 
 /**
@@ -170,17 +171,20 @@ async function checkMissedMove({ path, host, context }: DataDirectory, { to, sna
   const hasGivenUp = (await listDirectory(host, path)).includes(undoneLogName(otherProgram(to)));
   const savedBy: ConsulOrProconsul = snapshot.meta.release === undefined ? "Consul" : "Proconsul";
   if (savedBy === to || hasGivenUp || log === undefined || termAfterMove(log.last) > snapshot.meta.term)
-    return `${path}/raft holds a log of ${to} already, which may be newer than the snapshot. To begin the move again, run "consul migrate undo" first. To discard that log, use -force`;
-  printLine(context, `Checked ${path}/raft: this log of ${to} ends before the cluster moved to ${savedBy}`);
+    return `${path}/raft already contains a ${to} Raft log, which may be newer than the snapshot. To restart the migration, run "consul migrate undo" first. To discard that log, use -force`;
+  printLine(
+    context,
+    `Checked ${path}/raft: this ${to} Raft log is obsolete, because it ends before the cluster migrated to ${savedBy}`,
+  );
   return undefined;
 }
 
 async function checkSpace({ path, files, context }: DataDirectory, { snapshot, diskBytes }: MigrationOptions) {
   const needed = (diskBytes ?? snapshot.meta.size) + spareBytesMin;
   const free = await files.freeBytes(path);
-  if (free === undefined) printError(context, "Not checked: the free space of the disk, which cannot be measured here");
+  if (free === undefined) printError(context, "Not checked: free disk space, because this system does not report it");
   if (free === undefined || free >= needed) return undefined;
-  return `The disk of ${path} has ${Math.floor(free / mebibyte)} MiB of free space, and the move needs ${Math.ceil(needed / mebibyte)} MiB. Free some space`;
+  return `The disk that holds ${path} has ${Math.floor(free / mebibyte)} MiB of free space, but the migration needs ${Math.ceil(needed / mebibyte)} MiB. Free up disk space`;
 }
 
 /**

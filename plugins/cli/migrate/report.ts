@@ -88,22 +88,23 @@ export function report(findings: Findings): { readonly lines: readonly string[];
   const envoy = [...inventory.proxyNodes].map(([kind, nodes]) => `${kind} on ${someOf([...nodes])}`);
   const verdict =
     obstacle !== undefined
-      ? "This cluster cannot move until that is changed."
+      ? 'This cluster cannot be migrated until you fix the first problem under "Will not be migrated".'
       : dropped.size > 0
-        ? '"consul migrate in" refuses this snapshot without -partial, and "consul agent -restore" without -restore-partial.'
+        ? 'Some data cannot be migrated. To migrate the rest, pass -partial to "consul migrate in", or -restore-partial to "consul agent -restore".'
         : unsupported.length > 0
-          ? "The data moves, but not everything will work."
+          ? "The data can be migrated, but some features will stop working."
           : notChecked.length > 0
-            ? "The data moves, but not all checks were made."
-            : "Everything moves.";
-  const advice = "Where these are Envoy and not the built-in proxy, keep Consul's client agent. The servers can move.";
+            ? "The data can be migrated, but some checks were skipped."
+            : "Everything can be migrated.";
+  const advice =
+    "Keep Consul's client agent on the nodes that run Envoy instead of the built-in proxy. You can still migrate the servers.";
   const lines = [
     ...section("Datacenter", describeFederation(federation)),
     ...section("Agents", agentVersions(findings)),
-    ...section("Will move", moving),
+    ...section("Will be migrated", moving),
     ...(restoreError === undefined ? section("Memory and disk", capacity.lines) : []),
-    ...section("Will not move", [...staying, ...unsupported]),
-    ...(firstBinaryKeys.length === 0 ? [] : section("The first keys that are not UTF-8, escaped as in a URL", firstBinaryKeys)),
+    ...section("Will not be migrated", [...staying, ...unsupported]),
+    ...(firstBinaryKeys.length === 0 ? [] : section("The first keys that are not valid UTF-8 (URL-encoded)", firstBinaryKeys)),
     ...section("Depends on Envoy", envoy.length === 0 ? [] : [...envoy, advice]),
     ...(federation.role === "secondary" || federation.others.length === 0
       ? []
@@ -140,7 +141,8 @@ function agentVersions({ members }: Findings): readonly string[] {
     const name = `${role === "consul" ? "servers" : "clients"} of ${program} in ${String(dc)}`;
     counts.set(name, (counts.get(name) ?? 0) + 1);
   }
-  const settings = 'Their configuration files are not checked here: "consul validate" and "consul migrate in -dry-run" do that.';
+  const settings =
+    'This command does not check their configuration files. Use "consul validate" or "consul migrate in -dry-run" for that.';
   return [...[...counts].map(([name, count]) => `${name}: ${count}`).sort(), settings];
 }
 
@@ -148,15 +150,17 @@ function agentVersions({ members }: Findings): readonly string[] {
 function unseenAgents({ members, inventory }: Findings): readonly string[] {
   const seen = new Set((Array.isArray(members) ? members : []).map((member) => fieldsOf(member)["Name"]));
   const unseen = [...inventory.agents].filter((name) => !seen.has(name));
-  return unseen.length === 0 ? [] : [`the versions of ${someOf(unseen)}: ask an agent of their datacenter, with node:read`];
+  return unseen.length === 0
+    ? []
+    : [`the versions of ${someOf(unseen)}. Run this command against an agent in their datacenter, using a token with node:read`];
 }
 
 function describeFederation({ name, primary, role, others }: Federation): readonly string[] {
   const roles = { primary: "is the primary", secondary: `is a secondary of ${primary}`, unknown: "may be the primary" };
   const rest =
     others.length === 0
-      ? "It knows no other datacenter."
-      : `The others are ${others.join(", ")}. Check each at one of its own servers.`;
+      ? "No other datacenters were found."
+      : `Other datacenters: ${others.join(", ")}. Run this command against a server in each of them.`;
   return [`${name} ${roles[role]}. ${rest}`];
 }
 

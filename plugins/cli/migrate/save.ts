@@ -29,8 +29,9 @@ interface Leadership {
 export async function requireLeader(api: Api): Promise<Leadership> {
   const { isLeader, term, peers, leavesOnTerminate, leader } = await raftStatus(api);
   if (isLeader) return { term, peers, signal: leavesOnTerminate ? "SIGKILL" : "SIGTERM" };
-  const where = leader === "" ? '"consul operator raft list-peers" names it' : `its server address is ${leader}`;
-  throw new CommandError(`This agent is not the leader. Give the leader's HTTP address with -http-addr; ${where}`);
+  const where =
+    leader === "" ? 'To find the leader, run "consul operator raft list-peers"' : `The leader's RPC address is ${leader}`;
+  throw new CommandError(`This agent is not the leader. Pass the leader's HTTP address with -http-addr. ${where}`);
 }
 
 /** Resolves when the leader has stepped down, and has applied all it committed. */
@@ -43,13 +44,13 @@ export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leader
       );
     if (lastLogTerm > led.term)
       throw new CommandError(
-        "There was an election in the meantime. Start any server that you have stopped, and run this command again",
+        "A leader election took place while this command was waiting. Start any server that you have stopped, and run this command again",
       );
     if (!isLeader && isApplied) return { term: led.term, index: commitIndex };
     await pause(clock, pollInterval);
   }
   throw new CommandError(
-    `The server still leads after ${stepDownTimeout / 60_000} minutes. Run this command again, and stop the other servers`,
+    `This server is still the leader after ${stepDownTimeout / 60_000} minutes. Run this command again, and stop all other servers when it asks you to`,
   );
 }
 

@@ -46,13 +46,14 @@ export async function undoMove(context: CliContext, options: DirectoryOptions): 
   const to = await orFail(readFailed, findDirection(directory));
   if (to === undefined) {
     const owner = await orFail(readFailed, detectLogOwner(directory, `${path}/raft`));
-    return `${path} has no move to undo. It holds ${owner === undefined ? "no log" : `a log of ${owner}`}`;
+    return `There is no migration to undo in ${path}. It contains ${owner === undefined ? "no Raft log" : `a ${owner} Raft log`}`;
   }
   const from = otherProgram(to);
   requireAcceptedSettings(context, options.settings, from);
   const steps = await runPlan(directory, () => planUndo(directory, to));
-  const outcome = steps === 0 ? "Had already returned" : options.isDryRun ? "Changed nothing. Would return" : "Returned";
-  return `${outcome} ${path} to ${from}. Start ${from} only when this has succeeded on every server that was prepared`;
+  const outcome =
+    steps === 0 ? "Already rolled back" : options.isDryRun ? "Dry run: nothing was changed. Would roll back" : "Rolled back";
+  return `${outcome} ${path} to ${from}. Do not start ${from} until this command has succeeded on every server that you prepared`;
 }
 
 /** The program for which the last move prepared the directory, or began to. */
@@ -71,7 +72,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
   const kept = await findKeptLog(directory, from);
   if (kept === undefined && owner !== from)
     throw new CommandError(
-      `${path} has no log of ${from} in ${keptLogName(from)} to return to. Move the cluster with ${moveCommands(from)}. If the other servers have returned, start ${from} here with an empty data directory`,
+      `Cannot undo the migration, because there is no ${from} Raft log in ${path}/${keptLogName(from)}. Migrate the cluster with ${moveCommands(from)} instead. If you have already rolled back the other servers, start ${from} on this server with an empty data directory`,
     );
   const reasons: (string | undefined)[] = [];
   const record = await readRecord(directory, "raft");
@@ -80,7 +81,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
     if (record?.to === to && owner !== from) reasons.push(await checkNewLog(directory, record, owner));
     else if (owner !== undefined)
       reasons.push(
-        `${owner} was started on ${path} during the move, and began another log in raft. To discard that log and its writes, use -force`,
+        `${owner} was started on ${path} while the migration was incomplete, and created another Raft log in ${path}/raft. To discard that log and its writes, use -force`,
       );
   }
   const plan = new Plan(directory, names);
@@ -104,15 +105,15 @@ async function checkNewLog(directory: DataDirectory, { to, index, start }: MoveR
   const folder = `${directory.path}/raft`;
   const from = otherProgram(to);
   if (start === undefined)
-    return `An earlier release prepared ${folder}, so it cannot be checked, and ${keptLogName(from)} may not be the newest log of ${from}. Move the cluster with ${moveCommands(from)}`;
+    return `${folder} was prepared by an earlier release, so this command cannot check it for new writes, and ${keptLogName(from)} may not be the newest ${from} Raft log. Migrate the cluster with ${moveCommands(from)} instead`;
   const found =
     owner &&
     (await findWriteSinceMove(directory, to, to === "Consul" ? index : 0, start).catch(
       (error: unknown) => `a log that cannot be read (${messageOf(error)})`,
     ));
   if (found !== undefined)
-    return `Undoing the move could lose acknowledged writes: ${folder} has ${found}. Start ${to} again, and move the cluster with ${moveCommands(from)}. To lose the writes instead, use -force`;
-  printLine(directory.context, `Checked ${folder}: it has no write of a user`);
+    return `Undoing the migration could lose acknowledged writes: ${folder} has ${found}. To keep them, start ${to} again, and migrate the cluster with ${moveCommands(from)}. To discard them, use -force`;
+  printLine(directory.context, `Checked ${folder}: it contains no writes by users`);
   return undefined;
 }
 
@@ -127,7 +128,7 @@ async function findWriteSinceMove(
   const { config } = directory.settings;
   // A primary that gets its datacenter as a flag looks like a secondary in the files.
   const isSecondary = config !== undefined && config.datacenter === start.datacenter && !isPrimaryDatacenter(config);
-  const compacted = "a log that no longer reaches back to the move";
+  const compacted = "a compacted log, so some entries since the migration cannot be checked";
   const agents = new Set(start.agents);
   const values = new Map(start.values);
   let last = after;
@@ -142,7 +143,7 @@ async function findWriteSinceMove(
     hasGap = (hasGap || index !== last + 1) && kind !== "initialRestore";
     last = index;
     if (kind === "configuration" && !hasVoters(effect.servers, start.voters))
-      return `other voters from index ${index} on, which could acknowledge writes without the earlier ones`;
+      return `a change of the voting servers at index ${index}, after which writes could be acknowledged without the original voters`;
     const isWrite =
       kind === "write" ||
       (kind === "global" && !isSecondary) ||

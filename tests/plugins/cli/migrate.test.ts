@@ -139,7 +139,7 @@ const voters = (...ids: string[]): Entry => [2, 5, encode({ Servers: ids.map((ID
 const undo = (dataDir: string, conditions?: Conditions) => consul(["migrate", "undo", `-data-dir=${dataDir}`], conditions);
 
 const lastCommit = { term: 2, index: 25 };
-const outdated = /is not the cluster's last state/;
+const outdated = /The snapshot is outdated/;
 
 describe("consul migrate in", () => {
   const cases: readonly (readonly [name: string, isAccepted: boolean, later: readonly Entry[], meta?: Partial<ArchiveMeta>])[] = [
@@ -171,8 +171,8 @@ describe("consul migrate in", () => {
 
   it("`consul migrate in` needs -force for a newer local snapshot, an unreadable log or an unknown node ID", async () => {
     for (const [files, rejection] of [
-      [{ "raft/snapshots/2-90-1/meta.json": "{}" }, /a later snapshot, 2-90-1/],
-      [{ "raft/raft.db": "no database" }, /Cannot read the log in .* no valid meta page/],
+      [{ "raft/snapshots/2-90-1/meta.json": "{}" }, /a newer snapshot \(2-90-1\)/],
+      [{ "raft/raft.db": "no database" }, /Cannot read the Raft log in .* no valid meta page/],
       [{ "node-id": "another" }, /not among the servers/],
     ] as const) {
       const dataDir = ofConsul([], files);
@@ -197,7 +197,7 @@ describe("consul migrate in", () => {
       isLocked: async () => locked,
     });
     const blind = await consul(argv, { context: { dataFiles: seeing(undefined), streams: unreachable } });
-    assert.match(blind.output, /Cannot tell whether this server still runs.*-force/);
+    assert.match(blind.output, /Cannot tell whether this server is still running.*-force/);
     assert.equal((await consul(argv, { context: { dataFiles: seeing(undefined) } })).code, 0);
     assert.equal((await consul(argv, { context: { dataFiles: seeing(false), streams: unreachable } })).code, 0);
     assert.match((await consul(argv, { context: { dataFiles: seeing(true) } })).output, /in use by another process/);
@@ -206,7 +206,10 @@ describe("consul migrate in", () => {
   it("`consul migrate in -dry-run` explains what to do if the raft directory is a mount point", async () => {
     const mounted = async () => ({ ...createDataDirInspector(runtime), isMountPoint: async () => true });
     const argv = ["migrate", "in", "-dry-run", `-data-dir=${ofConsul()}`, plain];
-    assert.match((await consul(argv, { context: { dataFiles: mounted } })).output, /raft is a mount point.*prepare the copy/s);
+    assert.match(
+      (await consul(argv, { context: { dataFiles: mounted } })).output,
+      /raft is a mount point.*run this command on the copy/s,
+    );
   });
 
   it("`consul migrate in` needs -partial for a snapshot with peerings and reports dropped virtual IPs", async () => {
@@ -226,7 +229,7 @@ describe("consul migrate in", () => {
 describe("the checks of a server's identity and settings", () => {
   it("`consul migrate in` compares the servers in the log with the snapshot if there is no file node-id", async () => {
     for (const [entry, code, expected] of [
-      [voters("other"), 1, /is of another cluster/],
+      [voters("other"), 1, /is from another cluster/],
       [write, 1, /Cannot tell which cluster/],
       [voters(nodeId), 0, /Not checked: this server's node ID/],
     ] as const) {
@@ -249,12 +252,12 @@ describe("the checks of a server's identity and settings", () => {
 
   it("`consul migrate in` rejects a configuration that contradicts the snapshot, or that the agent refuses", async () => {
     for (const [setting, expected] of [
-      ['datacenter = "other"', /the configuration is of other/],
-      ['bind_addr = "127.0.0.2"', /at 127\.9\.0\.1:8300, and the configuration at 127\.0\.0\.2:8300/],
+      ['datacenter = "other"', /the server is configured for other/],
+      ['bind_addr = "127.0.0.2"', /127\.9\.0\.1:8300 in the snapshot, but 127\.0\.0\.2:8300 in its configuration/],
       ['node_id = "aaaaaaaa-1111-2222-3333-444444444444"', /not among the servers/],
       ["read_replica = true", /is a voter in the snapshot/],
       ["server = false", /of a client agent/],
-      ["auto_config { enabled = true }", /Proconsul refuses this configuration.*auto_config/s],
+      ["auto_config { enabled = true }", /Proconsul does not accept this configuration.*auto_config/s],
     ] as const) {
       const { code, output } = await migrate("in", ofConsul(), plain, `-hcl=${setting}`);
       assert.match(output, expected);
@@ -278,7 +281,7 @@ describe("the checks of a server's identity and settings", () => {
   it("`consul migrate back` names the settings that Consul refuses", async () => {
     const settings = '-hcl=acl { issue_agent_tokens = false }  kv_history { prefixes = [{ prefix = "a", max_versions = 1 }] }';
     const { output } = await migrate("back", await ofProconsul(), await snapshot({ release: "1", logIndex: 3 }), settings);
-    assert.match(output, /Consul does not start with .*: acl\.issue_agent_tokens, kv_history\.prefixes\. /);
+    assert.match(output, /Consul will not start with .*: acl\.issue_agent_tokens, kv_history\.prefixes\. /);
   });
 
   it("`consul migrate in -dry-run` fails on a full disk", async () => {
@@ -290,7 +293,7 @@ describe("the checks of a server's identity and settings", () => {
   it("`consul migrate in` needs the disk space below which a server refuses writes", async () => {
     const dataFiles = async () => ({ ...createDataDirInspector(runtime), freeBytes: async () => 8 * 2 ** 20 });
     const { output } = await consul(["migrate", "in", `-data-dir=${ofConsul()}`, plain], { context: { dataFiles } });
-    assert.match(output, /8 MiB of free space, and the move needs 12 MiB/);
+    assert.match(output, /8 MiB of free space, but the migration needs 12 MiB/);
   });
 
   it("`consul migrate in` refuses data that does not fit into the memory or the heap, even with -force", async () => {
@@ -313,7 +316,7 @@ describe("the checks of a server's identity and settings", () => {
   it("`consul migrate back` replaces a log of Consul only if it is older than the snapshot", async () => {
     const file = await snapshot({ release: "1", index: 90, term: termAfterMove(lastCommit) + 1 });
     for (const dataDir of [ofConsul([write]), ofConsul([], { "raft.undone-proconsul/restore.snap": "" })])
-      assert.match((await migrate("back", dataDir, file)).output, /holds a log of Consul already/);
+      assert.match((await migrate("back", dataDir, file)).output, /already contains a Consul Raft log/);
     assert.equal((await migrate("back", ofConsul(), file)).code, 0);
   });
 });
@@ -421,8 +424,8 @@ describe("consul migrate undo", () => {
     const newest = contentOf(join(dataDir, "raft"));
     await migrate("in", dataDir, plain);
     assert.deepEqual(contentOf(join(dataDir, "raft.consul")), newest);
-    assert.match((await undo(dataDir)).output, /Returned .* to Consul/);
-    assert.match((await undo(dataDir)).output, /Had already returned .* to Consul/);
+    assert.match((await undo(dataDir)).output, /Rolled back .* to Consul/);
+    assert.match((await undo(dataDir)).output, /Already rolled back .* to Consul/);
     assert.deepEqual(contentOf(join(dataDir, "raft")), newest);
   });
 });
@@ -434,7 +437,7 @@ describe("consul migrate back", () => {
     await withProconsulLog(dataDir, [userCommand]);
     const argv = ["migrate", "back", `-data-dir=${dataDir}`, await snapshot({ release: "1", logIndex: 1, index: 30 })];
     for (let changesMax = 0; (await consul(argv, { changesMax })).code !== 0; changesMax++) {
-      assert.match((await migrate("in", dataDir, plain)).output, /Had already prepared|Nothing was changed/);
+      assert.match((await migrate("in", dataDir, plain)).output, /Already prepared|Nothing was changed/);
       assert.ok(changesMax < 30);
     }
   });
@@ -480,7 +483,7 @@ describe("consul migrate back", () => {
     const file = await snapshot({ release: "1.0.0-rc.1", logIndex: 3, servers });
     const dataDir = await ofProconsul();
     const refused = await migrate("back", dataDir, file);
-    assert.deepEqual([refused.code, /lose all writes since the move/.test(refused.output)], [1, true]);
+    assert.deepEqual([refused.code, /lose all writes since the migration/.test(refused.output)], [1, true]);
     assert.equal((await migrate("back", dataDir, file, "-force")).code, 0);
     assert.equal((await migrate("back", await ofProconsul(), await snapshot({ release: "1.0.0-rc.1", logIndex: 3 }))).code, 0);
   });
@@ -553,10 +556,7 @@ for (const [verb, prepare, keptAs] of [
         const dataDir = `${original}-${changesMax}`;
         cpSync(original, dataDir, { recursive: true });
         isComplete = (await consul(["migrate", verb, `-data-dir=${dataDir}`, file], { changesMax })).code === 0;
-        assert.match(
-          (await migrate(verb, dataDir, file)).output,
-          isComplete ? /^Had already prepared/m : /^Checked .*\nPrepared/ms,
-        );
+        assert.match((await migrate(verb, dataDir, file)).output, isComplete ? /^Already prepared/m : /^Checked .*\nPrepared/ms);
         results.push(contentOf(dataDir));
       }
       assert.ok(results.length > 8);
@@ -587,8 +587,8 @@ describe("consul migrate save", () => {
   }
 
   it("`consul migrate save` recommends SIGKILL instead of SIGTERM if the server has leave_on_terminate", async () => {
-    assert.match((await save(false, { state: "Follower" })).output, /with SIGTERM .*\nSaved/);
-    assert.match((await save(true, { state: "Follower" })).output, /with SIGKILL .*\nSaved/);
+    assert.match((await save(false, { state: "Follower" })).output, /with SIGTERM\. .*\nSaved/);
+    assert.match((await save(true, { state: "Follower" })).output, /with SIGKILL\. .*\nSaved/);
   });
 
   it("`consul migrate save` fails if a server leaves the cluster", async () => {
@@ -620,17 +620,17 @@ describe("consul migrate check", () => {
     const ample = await check(plain, {});
     assert.match(
       ample.output,
-      /needs about 71 MiB of memory, better 86 MiB, and 10 MiB of disk.*\n.*Assumed: .* 1024 MiB.*CONSUL_MEMORY_MIB/,
+      /needs about 71 MiB of memory \(86 MiB recommended\) and 10 MiB of disk.*\n.*assumes .* 1024 MiB.*CONSUL_MEMORY_MIB/,
     );
-    assert.doesNotMatch(ample.output, /cannot move/);
+    assert.doesNotMatch(ample.output, /cannot be migrated/);
     const scarce = await check(plain, {}, 200, 64 * 2 ** 20);
-    assert.match(scarce.output, /Will not move:\n {2}The data needs about 71 MiB.*This cluster cannot move/s);
+    assert.match(scarce.output, /Will not be migrated:\n {2}The data needs about 71 MiB.*This cluster cannot be migrated/s);
     assert.equal(scarce.code, 2);
   });
 
   it("`consul migrate check` and `in -partial` name what secondaries lose, unless they run in a secondary", async () => {
     const file = recorded("all-kinds");
-    const loss = /econdary datacenters (will )?lose.*:\n {2}config entries of the kind/;
+    const loss = /(Secondary datacenters will lose|from all secondary datacenters):\n {2}config entries of the kind/;
     assert.match((await check(file, {})).output, loss);
     assert.doesNotMatch((await check(file, { PrimaryDatacenter: "dc2" })).output, loss);
     assert.match((await migrate("in", ofConsul(), file, "-partial")).output, loss);
@@ -651,7 +651,7 @@ describe("consul migrate check", () => {
     const file = join(folder, "binary-key.snap");
     writeFileSync(file, gzipSync(concat(pieces)));
 
-    assert.match((await check(file, {})).output, /keys that are not UTF-8: 1\n.*escaped as in a URL:\n {2}app\/%FF\n/s);
+    assert.match((await check(file, {})).output, /keys that are not UTF-8: 1\n.*\(URL-encoded\):\n {2}app\/%FF\n/s);
   });
 
   it("`consul migrate check` reports an unknown role, an unreachable datacenter and hidden members as not checked", async () => {
@@ -664,8 +664,8 @@ describe("consul migrate check", () => {
     const bodyOf = (url: string): Bytes => (url.endsWith("/snapshot") ? readFileSync(recorded("usual")) : Buffer.from("[]"));
     const httpClient = { request: async ({ url }: { url: string }) => ({ status: 200, headers: {}, body: bodyOf(url) }) };
     const { code, output } = await consul(["migrate", "check"], { context: { httpClient } });
-    assert.match(output, /Will not move:\n {2}virtual IPs: \d+\. Names such as SERVICE\.virtual\.consul .*\n\n/);
-    assert.match(output, /The data moves, but not everything will work\.\n$/);
+    assert.match(output, /Will not be migrated:\n {2}virtual IPs: \d+\. Names such as SERVICE\.virtual\.consul .*\n\n/);
+    assert.match(output, /The data can be migrated, but some features will stop working\.\n$/);
     assert.equal(code, 2);
   });
 });
