@@ -179,7 +179,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["migrate back", "Prepare a server's data directory for Consul", migrate("back")],
   ["migrate check", "Report what will move from a running Consul cluster", migrate("check")],
   ["migrate in", "Prepare a server's data directory for Proconsul", migrate("in")],
-  ["migrate save", "Save a cluster's last state while its servers are stopped", migrate("save")],
+  ["migrate save", "Save a cluster's final state while you stop its servers", migrate("save")],
   ["migrate undo", "Roll a server back to its log from before a migration", migrate("undo")],
   ["monitor", "Follow the agent's log", () => load(import("./commands/monitor.ts"))],
   ["operator", "Raft and autopilot", "group"],

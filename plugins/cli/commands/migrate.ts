@@ -102,7 +102,7 @@ agent:read.`,
     const file = fileArgument(call.args);
     const api = await openApi(call);
     const leadership = await requireLeader(api);
-    // A missing permission or a full disk must show before any server is stopped.
+    // The trial snapshot reveals a missing permission or a full disk before any server is stopped.
     const trial = await saveVerifiedSnapshot(context, file, await fetchSnapshot(api));
     warnOfUnsupportedEntries(context, trial);
     const voters = trial.meta.servers.filter(({ voter }) => voter).length;
@@ -188,9 +188,9 @@ ${moveRules}`,
     const requirements = requirementsOf(size);
     const { lines, shortage } = checkCapacity(context, requirements);
     for (const line of lines) printLine(context, line);
-    // -force gives up writes, so it must not be the way around this check.
+    // -force also discards writes, so users must have no reason to pass it for this check.
     if (shortage !== undefined) throw new CommandError(`${shortage}. Nothing was changed`);
-    // The file stays in the directory.
+    // A copy of the snapshot file stays in the data directory.
     const diskBytes = requirements.diskBytes + content.length;
     return move(call, { to: "Proconsul", settings, snapshot: { content, meta, inventory }, diskBytes, fill });
   },
@@ -291,9 +291,10 @@ async function move(
 }
 
 /**
- * Fills a folder `raft` as if Consul had taken this snapshot, and had no log after it. The snapshot
- * keeps its own term, and Consul's first entries get a much higher one. So a server that is
- * prepared late, with whatever file, loses every election against servers that have begun.
+ * Writes a `raft` directory as if Consul had taken this snapshot and had no log entries after it.
+ *
+ * The snapshot keeps its own term, and Consul's first entries get a much higher one. As a result, a
+ * server that is prepared late, with any file, loses every election against the running servers.
  */
 async function writeForConsul(context: CliContext, raft: string, content: Bytes, saved: ArchiveMeta): Promise<void> {
   const { host, crypto, compression } = context;
@@ -311,9 +312,10 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
     `${folder}/meta.json`,
     utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
   );
-  // Consul takes its term from the log's store, and this is the only store that all versions read.
+  // Consul reads its term from the log store, and BoltDB is the only store that all versions read.
   await writeFileAtomically(host, `${raft}/raft.db`, encodeEmptyLog(termAfterMove(saved)));
-  // This file keeps Proconsul out. Without it, Consul would also delete a peers.json unread.
+  // This file stops Proconsul from starting here. If it were missing, Consul would also delete a
+  // peers.json without reading it.
   const info = `${consulPeersInfoPhrase} 0.7.0, a file peers.json in this folder replaces the list of servers at the next start.\n`;
   await writeFileAtomically(host, `${raft}/peers.info`, utf8(info));
 }

@@ -6,8 +6,8 @@
  *   leaf element     flags 4 │ position of the key 4 │ length of the key 4 │ length of the value 4
  *   bucket (a value) root page 8 │ sequence 8 │ the page itself, if the root page is 0
  *
- * A position counts from its element. Pages 0 and 1 are meta pages, of which the valid one with the
- * later transaction counts.
+ * A position is relative to its element. Pages 0 and 1 are meta pages. The current one is the valid
+ * page with the higher transaction ID.
  */
 import { type Bytes, compareBytes, concat, equalBytes, utf8 } from "../../../core/types/bytes.ts";
 
@@ -27,7 +27,7 @@ const bucketElement = 1;
 /** A meta page has these bytes after its header, and then their checksum. */
 const metaBytes = 56;
 const pageSizes = [4096, 8192, 16_384, 32_768, 65_536] as const;
-/** The limits for a corrupt file. No tree is so deep, and no page with its overflow so long. */
+/** These limits protect against corrupt files. Real trees and pages stay far below them. */
 const depthMax = 32;
 const pageBytesMax = 256 * 1024 * 1024;
 
@@ -105,7 +105,7 @@ function encodeWords(...words: number[]): Bytes {
 
 async function latestMeta(read: ReadFileRange): Promise<{ readonly pageSize: number; readonly root: number }> {
   let latest: { pageSize: number; root: number; transaction: number } | undefined;
-  // The first meta page may be torn, and then does not say where the second one is.
+  // If the first meta page is torn, the page size is unknown, so try each offset for the second.
   for (const at of [0, ...pageSizes]) {
     const meta = await read(at + headerBytes, metaBytes + 8);
     if (meta.length < metaBytes + 8) break;

@@ -1,4 +1,4 @@
-/** Whether the data of a move fits into the memory of a server. */
+/** Checks whether the migrated data fits into a server's memory. */
 
 import { describeMemoryShortage, inMebibytes, type ServerRequirements } from "../../../core/api/requirements.ts";
 import { unlimitedMemory } from "../../../core/limits/memory-shares.ts";
@@ -7,7 +7,7 @@ import type { CliContext } from "../context.ts";
 export interface Capacity {
   /** What the data needs, and which memory was assumed. */
   readonly lines: readonly string[];
-  /** Why the move must be refused, with the remedy. */
+  /** Why the data does not fit, and what to do about it. Undefined if it fits. */
   readonly shortage: string | undefined;
 }
 

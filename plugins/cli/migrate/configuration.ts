@@ -1,4 +1,4 @@
-/** Reads a server's configuration as the agent does, and finds settings that stop a move. */
+/** Reads a server's configuration as the agent does, and finds settings that block a migration. */
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { sourcesFromFlags } from "../../../core/config/flags.ts";
 import { loadConfig } from "../../../core/config/load.ts";
@@ -59,14 +59,14 @@ export async function loadServerSettings(call: Call<typeof configurationFlags>):
   return { dataDir: config.dataDir, config, keys, ...(hasAddress() && { address }) };
 }
 
-/** Throws if `program` would not start with the configuration. Prints what else may matter. */
+/** Throws if `program` would not start with the configuration. Also prints warnings. */
 export function requireAcceptedSettings(context: CliContext, { config, keys }: ServerSettings, program: ConsulOrProconsul): void {
   if (config === undefined) {
     printError(context, `Not checked: whether ${program} accepts the server's settings. Pass -config-dir to check this`);
     return;
   }
   if (program === "Proconsul") {
-    // A moved server takes its voters from the snapshot, so the settings for bootstrap are idle.
+    // A migrated server reads the voters from the snapshot, so the bootstrap settings are unused.
     for (const warning of config.warnings) if (!warning.startsWith("bootstrap")) printError(context, `Note: ${warning}`);
     return;
   }

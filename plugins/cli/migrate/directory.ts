@@ -1,10 +1,11 @@
 /**
- * The data directory of a stopped server, as move.ts and undo.ts change it. They only rename:
+ * The data directory of a stopped server. move.ts and undo.ts never delete anything in it. They
+ * rename directories, using these names:
  *
  *   raft.consul, raft.proconsul   the newest log of that program. Earlier ones have a number
- *   raft.new-PROGRAM-DIGEST       the next folder raft, while it is written
- *   raft.undone-PROGRAM           the folder of the last move, if that was given up
- *   raft.unused                   any other, with a number if the name is taken
+ *   raft.new-PROGRAM-DIGEST       the next raft directory, while it is being written
+ *   raft.undone-PROGRAM           the raft directory of the last migration, if that was undone
+ *   raft.unused                   any other directory, with a number if the name is taken
  */
 import { parseAddress } from "../../../core/ports/net.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
@@ -25,7 +26,7 @@ export interface DataDirectory extends Disk, DirectoryOptions {
   readonly path: string;
 }
 
-/** Says which snapshot a folder `raft` was prepared with. */
+/** Records which snapshot a `raft` directory was prepared with. */
 export interface MoveRecord {
   readonly to: ConsulOrProconsul;
   readonly sha256: string;
@@ -69,8 +70,8 @@ export async function openDataDirectory(context: CliContext, options: DirectoryO
 }
 
 /**
- * Locks the directory, and takes the steps of a plan, unless there are reasons against it and no
- * -force. Returns the number of steps.
+ * Locks the directory, calls `check`, and runs the steps of the plan that it returns. If a check
+ * failed and -force is not set, throws without running any step. Returns the number of steps.
  */
 export async function runPlan(
   { context, files, path, isDryRun, isForced }: DataDirectory,
@@ -92,7 +93,7 @@ export async function runPlan(
   }
 }
 
-/** A list of steps, which knows the names that the directory has after them. */
+/** A list of steps. It tracks which names will exist in the data directory after they have run. */
 export class Plan {
   readonly steps: { readonly text: string; readonly run: () => Promise<void> }[] = [];
   readonly #directory: DataDirectory;
@@ -103,7 +104,7 @@ export class Plan {
     this.#names = new Set(names);
   }
 
-  /** `text` follows "Would". */
+  /** `text` describes the step, and is printed after "Will" or "Would". */
   add(text: string, run: () => Promise<void>): void {
     this.steps.push({ text, run });
   }
@@ -136,13 +137,13 @@ export function undoneLogName(program: ConsulOrProconsul): string {
   return `raft.undone-${program.toLowerCase()}`;
 }
 
-/** The name of the log of `program` that a move has set aside, if there is one. */
+/** Returns the name under which a migration has kept the log of `program`, if there is one. */
 export async function findKeptLog(directory: DataDirectory, program: ConsulOrProconsul): Promise<string | undefined> {
   const name = keptLogName(program);
   return (await detectLogOwner(directory, `${directory.path}/${name}`)) === program ? name : undefined;
 }
 
-/** Writes a file for its owner alone, so that it is complete and durable once it has its name. */
+/** Writes a file that only its owner can read. It is renamed once it is complete and durable. */
 export async function writeFileAtomically(host: Disk["host"], path: string, content: Bytes): Promise<void> {
   await host.writeFile(`${path}.tmp`, content, 0o600);
   await host.renameFile(`${path}.tmp`, path);
@@ -166,8 +167,8 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
 }
 
 /**
- * Throws if Consul has locked the folder `raft`. Returns why it may still run, although no lock was
- * found. {@link runPlan} finds a running Proconsul.
+ * Throws if Consul holds a lock in the `raft` directory. If there is no lock but Consul may still
+ * be running, returns the reason. A running Proconsul is detected by {@link runPlan} instead.
  */
 export async function checkStopped(directory: DataDirectory, written: string | undefined): Promise<string | undefined> {
   const { context, files, path } = directory;

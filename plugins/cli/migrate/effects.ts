@@ -1,4 +1,4 @@
-/** Sorts the commands in a log of either program by what would be lost with them. */
+/** Classifies the commands in a Consul or Proconsul log by what is lost if they are discarded. */
 import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/acl/acl.ts";
 import { isServerAgentToken } from "../../../core/acl/tokens.ts";
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
@@ -18,7 +18,7 @@ export type Effect =
       readonly node: string;
       readonly id: string;
       readonly datacenter: string;
-      /** A leader's word on a member of gossip. Undefined if the agent sent the registration. */
+      /** The node's gossip status, as the leader recorded it. Undefined if the agent registered. */
       readonly isAlive: boolean | undefined;
       readonly values: readonly UserManagedField[];
     }
@@ -27,17 +27,17 @@ export type Effect =
   | { readonly kind: PlainEffect };
 
 type PlainEffect =
-  | "none" //                 changes nothing that moves, or is sent again
+  | "none" //                 changes no migrated data, or is sent again anyway
   | "automatic" //            only the servers themselves write it
-  | "initialRestore" //       ends the restore before which Proconsul accepts no write
-  | "global" //               a secondary datacenter only copies it from the primary
-  | "intentions" //           the same, and Consul also writes it when it converts legacy intentions
+  | "initialRestore" //       completes the first restore; Proconsul accepts no writes before it
+  | "global" //               in a secondary datacenter, only replication writes it
+  | "intentions" //           like "global", but Consul also writes it to convert legacy intentions
   | "intentionsConverted" //  ends that conversion, during which users cannot write intentions
   | "caSettings" //           Consul also writes it when it creates a CA
-  | "caRoots" //              the same, and it ends that creation
+  | "caRoots" //              like "caSettings", and it is the last step of creating a CA
   | "write";
 
-/** A part of a record that agents or servers write again, but that only a user changes. */
+/** A field that only users change, in a record that agents or servers rewrite automatically. */
 export type UserManagedField = readonly [key: string, value: string];
 
 export function tagsValue(
@@ -101,7 +101,7 @@ function isAutomatic(crypto: Crypto, command: Command): boolean {
 const consulType = { register: 0, deregister: 1, intention: 12, ca: 13, tokens: 17, policies: 19, configEntry: 22 } as const;
 /**
  * Reaping tombstones, coordinates, the index of leaf certificates, federation states, system
- * metadata, and the checkpoints by which servers compare their logs.
+ * metadata, and the checkpoints that servers use to compare their logs.
  */
 const consulBookkeeping: ReadonlySet<number> = new Set([5, 6, 21, 30, 31, 41]);
 /** Intentions, policies and roles. */
@@ -118,7 +118,7 @@ const consulCaOperations: ReadonlyMap<string, PlainEffect> = new Map([
 /** A flag in the type of a command, which lets earlier versions skip it. */
 const ignorable = 128;
 
-/** A command is a type byte and a msgpack value. A chunk of a large command is neither. */
+/** A command is a type byte and a msgpack value. Anything else, such as a chunk, is a write. */
 export function consulEffect(command: Bytes): Effect {
   const type = (command[0] ?? 0) & ~ignorable;
   try {

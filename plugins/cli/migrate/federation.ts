@@ -1,4 +1,4 @@
-/** The role of a datacenter among the others, and what its move takes from them. */
+/** Finds out whether a datacenter is the primary, and what the others lose if it is migrated. */
 import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import type { Api } from "../api/api.ts";
@@ -12,7 +12,7 @@ export interface Federation {
   readonly notChecked: readonly string[];
 }
 
-/** `self` is the answer of /v1/agent/self, and `requested` the value of -datacenter. */
+/** `self` is the response of /v1/agent/self, and `requested` the value of -datacenter. */
 export async function readFederation(api: Api, self: ExactJson, requested: string): Promise<Federation> {
   const config = fieldsOf(self)["DebugConfig"];
   const own = fieldText(config, "Datacenter");
@@ -21,7 +21,8 @@ export async function readFederation(api: Api, self: ExactJson, requested: strin
   const all = await api.getJson("/v1/catalog/datacenters");
   const others = [...new Set([...(Array.isArray(all) ? all.map(String) : []), primary])].filter((other) => other !== name);
   const isOwnServer = name === own && fieldsOf(config)["ServerMode"] === true;
-  // An agent without primary_datacenter names its own, and a client agent works without that key.
+  // An agent without primary_datacenter reports its own datacenter as the primary. Client agents
+  // often omit that setting, so their answer is reliable only if it names another datacenter.
   const isKnown = own !== "" && (isOwnServer || others.length === 0 || (name === own && primary !== own));
   const notChecked = isKnown ? [] : ["whether this is the primary datacenter. Run this command against one of its servers"];
   if (!isOwnServer && others.length > 0)
@@ -40,7 +41,7 @@ export async function readFederation(api: Api, self: ExactJson, requested: strin
 const replicatedRecords =
   /^(config entries of the kind (?!exported-services$)|legacy ACL tokens|certificate authorities|other records)/;
 
-/** Of the records that a primary leaves behind, lists those that it owns for all datacenters. */
+/** Lists the dropped records that a primary datacenter replicates to its secondaries. */
 export function lossesOfSecondaries(dropped: ReadonlyMap<string, number>): readonly string[] {
   const lost = [...dropped].flatMap(([name, count]) => (replicatedRecords.test(name) ? [`${name}: ${count}`] : []));
   return lost.length === 0

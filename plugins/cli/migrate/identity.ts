@@ -6,7 +6,7 @@ import type { DataDirectory } from "./directory.ts";
 import type { LogIdentity } from "./logs.ts";
 import type { SnapshotInventory } from "./report.ts";
 
-/** Returns what does not fit, and the address and datacenter of the server if they are known. */
+/** Returns the mismatches, and the server's address and datacenter if they are known. */
 export async function checkIdentity(
   directory: DataDirectory,
   { meta, inventory }: { readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory },
@@ -29,7 +29,7 @@ export async function checkIdentity(
     reasons.push(
       `The snapshot is from another cluster. The Raft log in ${path} lists servers at ${logged.map(({ address }) => address).join(", ")}, and the snapshot contains none of their node IDs. Use a snapshot of this cluster`,
     );
-  // The leader removes a server that is down, and that server's log never learns of it.
+  // If the leader removed this server while it was down, its own log does not have that change.
   else if (self === undefined && loggedSelf !== undefined)
     printError(context, "Note: this server was removed from the cluster. It cannot vote until a leader adds it again");
   if (id === undefined && logged.length === 0)

@@ -17,7 +17,7 @@ export interface Disk {
 }
 
 export interface LogQuery {
-  /** The folder `raft`, under whichever name. */
+  /** The path of the `raft` directory, which may have been renamed. */
   readonly folder: string;
   readonly after: LogIndex;
 }
@@ -38,7 +38,7 @@ export interface LogIdentity {
   readonly last: Pick<Entry, "index" | "term">;
 }
 
-/** Consul's two stores. It prefers the first, and locks the file while it runs. */
+/** The files of Consul's two log stores. It prefers the first, and locks the one that it uses. */
 export const consulLogStoreFiles = ["raft.db", "wal/wal-meta.db"] as const;
 
 /** Returns the program that has kept a log in `folder`, or undefined if none has. */
@@ -169,7 +169,7 @@ const frameType = { none: 0, entry: 1, index: 2, commit: 3 } as const;
 /**
  * A frame is a type byte, three reserved bytes, a length of four bytes, and its content, padded to
  * a multiple of eight bytes. A commit frame ends each batch, and has a checksum in place of the
- * length. Entries without one were not durable, so no leader has counted them.
+ * length. Entries without a commit frame were not durable, so they were never acknowledged.
  */
 function* segmentEntries(name: string, segment: Bytes): Generator<ConsulEntry> {
   // The header is written with the first batch.

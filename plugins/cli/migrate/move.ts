@@ -1,13 +1,13 @@
 /**
- * Hands the data directory of a stopped server from one program to the other. From Consul:
+ * Converts a stopped server's data directory from one program to the other. The steps from Consul:
  *
  *   check ─► give an earlier raft.consul a number ─► fill raft.new-… ─► rename server_metadata.json
  *         ─► rename raft to raft.consul ─► rename raft.new-… to raft
  *
- * Only the last step puts anything in place, and each step is durable before the next one begins.
- * So a run after an interruption checks the old log again, under whichever name it has by then, and
- * takes the steps that are left. The other files of the directory have the same form in both
- * programs, and each keeps them up to date: the node ID, keyrings, members, tokens, registrations.
+ * Only the last step activates the new directory, and each step is durable before the next begins.
+ * After an interruption, the next run checks the old log again, even if it has been renamed, and
+ * performs the remaining steps. The other files (node ID, keyrings, members, tokens and
+ * registrations) need no conversion, because both programs maintain them in the same format.
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { termAfterMove } from "../../../core/config/migration.ts";
@@ -45,11 +45,11 @@ export interface MigrationOptions extends DirectoryOptions {
   readonly snapshot: { readonly content: Bytes; readonly meta: ArchiveMeta; readonly inventory: SnapshotInventory };
   /** The disk space that the new program needs. Default: the size of the snapshot's state. */
   readonly diskBytes?: number;
-  /** Writes the files of the new folder `raft`. It may find those of an interrupted run. */
+  /** Writes the new `raft` directory, which may already contain files from an interrupted run. */
   readonly fill: (folder: string) => Promise<void>;
 }
 
-/** The logs of earlier moves. Other folders, such as a backup of root, may not be readable. */
+/** The current and earlier logs. Other directories, such as root's backups, may be unreadable. */
 const logFolder = /^raft(\.(consul|proconsul)(\.\d+)?)?$/;
 const mebibyte = 1024 * 1024;
 /** Room for the small files, and for the first entries of the new log. */
@@ -91,7 +91,7 @@ function outdated(what: string): string {
   return `The snapshot is outdated: ${what}. Start the servers again, and save a new snapshot with "consul migrate save". To discard the later writes instead, use -force`;
 }
 
-/** Makes every check, so that -force shows all that it ignores. */
+/** Runs all checks even if one fails, so that -force can print every failure that it ignores. */
 async function checkMove(directory: DataDirectory, move: MigrationOptions, current: ConsulOrProconsul | undefined) {
   const { path, host, context } = directory;
   const { to, snapshot } = move;
@@ -108,7 +108,7 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
     newest === undefined ? undefined : await readLogIdentity(directory, current ?? from, `${path}/${newest}`).catch(unreadable);
   const { reasons: mismatches, address, datacenter } = await checkIdentity(directory, snapshot, log);
   reasons.push(...mismatches, await checkStopped(directory, address));
-  // The indexes of a log say nothing about a snapshot from before an earlier move.
+  // Log indexes cannot reveal that a snapshot predates an earlier migration, but its record can.
   for (const folder of (await listDirectory(host, path)).filter((each) => logFolder.test(each))) {
     const { index = 0, start } = (await readRecord(directory, folder)) ?? {};
     // A restore continues at the index of the last change, which may be below the snapshot's.
@@ -136,23 +136,25 @@ function isMoveBackOfSeveralVoters({ to, snapshot }: MigrationOptions): boolean 
 }
 
 /**
- * Called for an outdated snapshot. A server of Consul that has a later one restores that at its
- * next start, and then skips as many entries of the new log as its index is higher.
+ * Returns an additional warning for an outdated snapshot. A Consul server that was prepared with a
+ * newer snapshot restores it at its next start, and then skips the new log's entries up to that
+ * snapshot's index.
  */
 function checkLaterFiles(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move)) return undefined;
   return "If another server is prepared with a newer snapshot than this one, that server can also lose writes that are made after the migration. Use -force only if you prepare every server with this same file";
 }
 
-/** 1.0.0-rc.1 lets Consul begin at the term 1, so a server that is prepared here outranks it. */
+/** Servers that 1.0.0-rc.1 prepared start at term 1, so this one would win an election. */
 function checkRelease(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
   return "This cluster ran Proconsul 1.0.0-rc.1. If you prepared another server with that release, Consul can elect this server as its leader and lose all writes since the migration. If Consul is already running, start this server with an empty data directory instead. Use -force only if you prepare every server with the release that you are running now";
 }
 
 /**
- * The old log, if it is no longer in `raft`. A server may also have lost that folder, and have only
- * the logs of earlier moves, or be in the middle of the opposite move.
+ * Returns the name of the old log if this migration has already renamed it. A log with that name
+ * may instead be left from an earlier migration, if the server has lost its `raft` directory or a
+ * migration in the other direction was interrupted. Such a log is outdated, and is not returned.
  */
 async function findLastLog(directory: DataDirectory, to: ConsulOrProconsul): Promise<string | undefined> {
   const names = await listDirectory(directory.host, directory.path);
@@ -163,9 +165,10 @@ async function findLastLog(directory: DataDirectory, to: ConsulOrProconsul): Pro
 }
 
 /**
- * A server that was down during the previous move still has a log of the program that it now moves
- * to. The snapshot's term shows whether that move began after the end of this log. If this server
- * has given up a move, the snapshot may be of that one.
+ * A server that was down during the previous migration still has a log of the target program. That
+ * log can be replaced if the snapshot's term shows that the previous migration began after the log
+ * ended. This does not hold if the server has undone a migration, because the snapshot may come
+ * from the cluster that was rolled back.
  */
 async function checkMissedMove({ path, host, context }: DataDirectory, { to, snapshot }: MigrationOptions, log?: LogIdentity) {
   const hasGivenUp = (await listDirectory(host, path)).includes(undoneLogName(otherProgram(to)));
@@ -188,8 +191,8 @@ async function checkSpace({ path, files, context }: DataDirectory, { snapshot, d
 }
 
 /**
- * Whether this server has taken part in the same move before. It must then keep that log, because
- * servers that never gave up count on its votes and entries.
+ * Whether this server already ran with the same snapshot, and was then rolled back. It must resume
+ * that log, because servers that were not rolled back rely on its votes and entries.
  */
 async function hasUndoneLog(directory: DataDirectory, { to, sha256 }: MoveRecord, meta: ArchiveMeta): Promise<boolean> {
   if ((await readRecord(directory, undoneLogName(to)))?.sha256 !== sha256) return false;
@@ -207,11 +210,11 @@ async function planMove(
   const from = otherProgram(to);
   const names = await listDirectory(host, path);
   const plan = new Plan(directory, names);
-  // This comes first, so that the plain name never means an outdated log once a move has begun.
+  // Do this first, so that the unnumbered name never refers to an outdated log during a migration.
   if (current !== undefined || (await findLastLog(directory, to)) === undefined)
     plan.setAside(keptLogName(from), keptLogName(from));
-  // Another snapshot gets another folder, so that the files of two runs never mix.
   const isResumed = await hasUndoneLog(directory, record, snapshot.meta);
+  // Each snapshot gets its own directory, so that the files of two runs never mix.
   const staged = isResumed ? undoneLogName(to) : `raft.new-${to.toLowerCase()}-${record.sha256.slice(0, 12)}`;
   if (!isResumed)
     plan.add(`write the snapshot for ${to} to ${staged}`, async () => {

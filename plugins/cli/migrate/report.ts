@@ -68,7 +68,7 @@ interface Findings {
   readonly virtualIps: number;
   /** Why the restore fails even with -restore-partial. */
   readonly restoreError: string | undefined;
-  /** The answers of /v1/agent/self and /v1/agent/members. */
+  /** The responses of /v1/agent/self and /v1/agent/members. */
   readonly self: ExactJson;
   readonly members: ExactJson;
   readonly federation: Federation;
@@ -146,7 +146,7 @@ function agentVersions({ members }: Findings): readonly string[] {
   return [...[...counts].map(([name, count]) => `${name}: ${count}`).sort(), settings];
 }
 
-/** Without node:read, the list of members is shorter, and no error says so. */
+/** Without node:read, the agent silently omits members from its response. */
 function unseenAgents({ members, inventory }: Findings): readonly string[] {
   const seen = new Set((Array.isArray(members) ? members : []).map((member) => fieldsOf(member)["Name"]));
   const unseen = [...inventory.agents].filter((name) => !seen.has(name));
@@ -165,7 +165,7 @@ function describeFederation({ name, primary, role, others }: Federation): readon
 }
 
 function section(title: string, items: readonly string[]): readonly string[] {
-  // The names come from the cluster, and must not control the terminal.
+  // The names come from the cluster, so remove control characters before they reach the terminal.
   const shown = items.map((item) => `  ${item.replace(/\p{Cc}/gu, " ")}`);
   return [`${title}:`, ...(items.length === 0 ? ["  nothing"] : shown), ""];
 }

@@ -2,8 +2,8 @@
  * The steps of `consul migrate save` that need a running cluster.
  *
  * A leader that has lost its majority still appends the writes that reach it, and never commits
- * them. Its log does not show where they begin, and a follower does not know it. So the command
- * watches one server lead and step down, and notes its final commit index in the snapshot.
+ * them. Neither its log nor a follower can tell where these writes begin. The command therefore
+ * watches the leader until it steps down, and records its final commit index in the snapshot.
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { pause } from "../../../core/ports/clock.ts";
@@ -21,7 +21,7 @@ const stepDownTimeout: Millis = 15 * 60_000;
 interface Leadership {
   readonly term: number;
   readonly peers: number;
-  /** The signal that stops a server with this configuration, and does not make it leave. */
+  /** The signal that stops a server with this configuration without making it leave the cluster. */
   readonly signal: "SIGTERM" | "SIGKILL";
 }
 

@@ -1,15 +1,15 @@
 /**
- * Gives up the last move of a data directory, whether it was finished or not. After `migrate in`:
+ * Rolls back a data directory's last migration, even an unfinished one. After `migrate in`:
  *
  *   check ─► rename raft, or raft.new-…, to raft.undone-proconsul ─► rename raft.consul to raft
  *
- * The name raft.undone-… stays until the next move. It lets a run after an interruption finish, and
- * keeps a repeated run from giving up the move before the last one.
+ * The directory raft.undone-… keeps its name until the next migration. It lets an interrupted undo
+ * be finished, and stops a repeated undo from also rolling back the migration before the last one.
  *
  * Each server checks only its own log. An acknowledged write is in the logs of a majority, and all
- * of those refuse. So the servers that lagged behind and went back are too few to elect a leader.
- * That holds only for the voters of the snapshot, and for one change of them. A server that has
- * seen a change may have missed the next one, so it refuses, too.
+ * of those servers refuse the undo. The lagging servers that accept it are too few to elect a
+ * leader. This argument holds only for the snapshot's voters, and for at most one change to them. A
+ * server that has seen one change may have missed a second, so it also refuses.
  */
 
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
@@ -56,7 +56,7 @@ export async function undoMove(context: CliContext, options: DirectoryOptions): 
   return `${outcome} ${path} to ${from}. Do not start ${from} until this command has succeeded on every server that you prepared`;
 }
 
-/** The program for which the last move prepared the directory, or began to. */
+/** Returns the target program of the last migration, even if that was interrupted. */
 async function findDirection(directory: DataDirectory): Promise<ConsulOrProconsul | undefined> {
   const names = await listDirectory(directory.host, directory.path);
   const [named] = [stagedFolder, undoneFolder].flatMap((pattern) => names.flatMap((name) => pattern.exec(name)?.[1] ?? []));
@@ -85,7 +85,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
       );
   }
   const plan = new Plan(directory, names);
-  // The folder that shows the direction is renamed last, so that it is never lost.
+  // Rename the directory that `findDirection` relies on last, so that it survives an interruption.
   const leftOver = [undoneFolder, stagedFolder].flatMap((pattern) => names.filter((name) => pattern.test(name)));
   const replaced = kept !== undefined && names.includes("raft") ? ["raft"] : [];
   const folders = record?.to === to ? [...leftOver, ...replaced] : [...replaced, ...leftOver];
@@ -117,7 +117,7 @@ async function checkNewLog(directory: DataDirectory, { to, index, start }: MoveR
   return undefined;
 }
 
-/** Returns what the earlier program would not get again by itself, as a phrase. */
+/** Describes the first change that an undo would lose for good. Undefined if there is none. */
 async function findWriteSinceMove(
   directory: DataDirectory,
   program: ConsulOrProconsul,
@@ -126,7 +126,7 @@ async function findWriteSinceMove(
 ): Promise<string | undefined> {
   const folder = `${directory.path}/raft`;
   const { config } = directory.settings;
-  // A primary that gets its datacenter as a flag looks like a secondary in the files.
+  // If a primary's datacenter is set with a flag, its configuration files look like a secondary's.
   const isSecondary = config !== undefined && config.datacenter === start.datacenter && !isPrimaryDatacenter(config);
   const compacted = "a compacted log, so some entries since the migration cannot be checked";
   const agents = new Set(start.agents);
@@ -162,7 +162,7 @@ async function findWriteSinceMove(
     if (kind !== "register") continue;
     if (effect.isAlive === undefined) changedNodes.set(effect.node, index);
     else if (effect.isAlive) agents.add(effect.node);
-    // The servers are stopped one after another for this command, and will be started again.
+    // Servers fail because the user stops them one by one for this command. They will be restarted.
     else if (agents.delete(effect.node) && start.voters.includes(effect.id)) changedNodes.delete(effect.node);
   }
   for (const [node, index] of changedNodes)
