@@ -72,6 +72,15 @@ export const areas = {
       "core/endpoints/acl-resolve",
     ],
   },
+  migrate: {
+    sources: [
+      "plugins/cli/migrate",
+      "plugins/cli/commands/migrate.ts",
+      "core/config/migration.ts",
+      "adapters/compose/data-files.ts",
+    ],
+    tests: ["plugins/cli/migrate", "adapters/compose/data-files"],
+  },
   edge: {
     sources: ["adapters/edge"],
     tests: ["adapters/edge/"],
