@@ -1,4 +1,7 @@
-/** `consul migrate` on real directories. tests/interop uses a live Consul. */
+/**
+ * `consul migrate` on real directories. The files migrate-*.test.ts cover the details in memory,
+ * and tests/interop uses a live Consul.
+ */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
@@ -13,18 +16,18 @@ import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { openArchive, rewriteArchiveMeta } from "../../../core/archive/verify.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import { type Encodable, encode } from "../../../core/codec/msgpack.ts";
+import { encode } from "../../../core/codec/msgpack.ts";
 import { termAfterMove } from "../../../core/config/migration.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { root, temporaryFolder } from "../../support/system.ts";
+import { command, type Entry, noop, recorded, segment, voters, write } from "../../support/migration.ts";
+import { temporaryFolder } from "../../support/system.ts";
 
 const runtime = createRuntime();
 const folder = temporaryFolder();
-const recorded = (name: string): string => join(root, `tests/vectors/consul-1.21/snapshots/1.21-${name}.snap`);
 /** The recorded snapshot "plain" ends at index 25 of term 2, and has this one server. */
 const plain = recorded("plain");
 const nodeId = "f10a926e-a97b-6f78-a8c4-fb8c6426d3b7";
@@ -89,24 +92,6 @@ async function snapshot(changes: Partial<ArchiveMeta>): Promise<string> {
   return path;
 }
 
-type Entry = readonly [term: number, type: number, data: Bytes];
-const command = (type: number, value: Encodable, term = 2): Entry => [term, 0, concat([Uint8Array.of(type), encode(value)])];
-const write = command(2, { Op: "set" });
-const noop = (term: number): Entry => [term, 1, new Uint8Array(0)];
-
-const varint = (value: number): number[] => (value < 128 ? [value] : [(value & 127) | 128, ...varint(value >> 7)]);
-const NodeMeta = { "consul-network-segment": "" };
-
-/** A segment as the README of hashicorp/raft-wal describes it. Each entry has under 256 bytes. */
-function segment(first: number, id: number, entries: readonly Entry[]): Record<string, Bytes> {
-  const frames = entries.flatMap(([term, type, data], at) => {
-    const entry = [...[first + at, term, type, data.length].flatMap(varint), ...data, 0];
-    return [1, 0, 0, 0, entry.length, 0, 0, 0, ...entry, ...new Uint8Array(-entry.length & 7), 3, 0, 0, 0, 9, 9, 9, 9];
-  });
-  const name = `raft/wal/${String(first).padStart(20, "0")}-${String(id).padStart(16, "0")}.wal`;
-  return { [name]: Uint8Array.of(0x0d, 0x6b, 0xeb, 0x58, ...new Uint8Array(28), ...frames, ...new Uint8Array(64)) };
-}
-
 /** A server of Consul 1.21 whose log has `later` from index 26 on. */
 const ofConsul = (later: readonly Entry[] = [], files: Record<string, string | Bytes> = {}): string =>
   directory({ "raft/wal/wal-meta.db": "", ...segment(24, 0, [write, write, ...later]), ...files });
@@ -135,35 +120,12 @@ async function withProconsulLog(dataDirectory: string, commands: readonly Comman
   return dataDirectory;
 }
 
-const voters = (...ids: string[]): Entry => [2, 5, encode({ Servers: ids.map((ID) => ({ ID, Address: "a:1" })) })];
 const undo = (dataDir: string, conditions?: Conditions) => consul(["migrate", "undo", `-data-dir=${dataDir}`], conditions);
 
 const lastCommit = { term: 2, index: 25 };
 const outdated = /The snapshot is outdated/;
 
 describe("consul migrate in", () => {
-  const cases: readonly (readonly [name: string, isAccepted: boolean, later: readonly Entry[], meta?: Partial<ArchiveMeta>])[] = [
-    ["no entry after the snapshot", true, []],
-    ["a write after the snapshot", false, [noop(2), write]],
-    ["later coordinates, checkpoints and elections", true, [command(134, []), command(169, null), noop(3)]],
-    ["a later registration of a server's own node", true, [command(0, { ID: nodeId, NodeMeta })]],
-    ["a user's later registration at a server's node", false, [command(0, { ID: nodeId })]],
-    ["a later registration of another node", false, [command(0, { Node: "db" })]],
-    ["a later change of the voters", false, [voters(nodeId, "new")]],
-    ["writes that the last leader never committed", true, [write, write], { lastCommit }],
-    ["a write that the last leader committed after the snapshot", false, [write], { lastCommit: { term: 2, index: 26 } }],
-    ["a write that a later leader may have committed", false, [write, noop(3)], { lastCommit }],
-    ["a write, if the commit index is that of Proconsul's log", false, [write], { lastCommit, release: "1.0.0" }],
-  ];
-  for (const [name, isAccepted, later, meta = {}] of cases)
-    it(`consul migrate in ${isAccepted ? "accepts" : "rejects"} a Raft log with ${name}`, async () => {
-      const dataDir = ofConsul(later);
-      const before = contentOf(dataDir);
-      const { code, output } = await migrate("in", dataDir, await snapshot(meta));
-      assert.deepEqual([code, outdated.test(output)], isAccepted ? [0, false] : [1, true], output);
-      if (!isAccepted) assert.deepEqual(contentOf(dataDir), before);
-    });
-
   it("`consul migrate in` reads all WAL segments and ignores entries that a later segment replaced", async () => {
     assert.match((await migrate("in", ofConsul([], segment(26, 1, [write])), plain)).output, /a write at index 26/);
     assert.equal((await migrate("in", ofConsul([write], segment(26, 1, [noop(3)])), plain)).code, 0);
@@ -322,51 +284,6 @@ describe("the checks of a server's identity and settings", () => {
 });
 
 describe("consul migrate undo", () => {
-  const intentions = command(22, concat([encode("service-intentions"), encode({})]));
-  const node = { Node: "new", ID: "1", NodeMeta };
-  const health = (Status: string, ID = "1") => command(0, { Node: "new", ID, Check: { CheckID: "serfHealth", Status } });
-  const alive = health("passing");
-  const failed = health("critical");
-  const tagged = (tag: string) => command(0, { ...node, Service: { ID: "a", Tags: [tag], EnableTagOverride: true } });
-  const removal = command(1, { Node: "new", ServiceID: "a" });
-  const policy = (Description: string) =>
-    command(19, { Policies: [{ ID: "00000000-0000-0000-0000-000000000001", Name: "global-management", Description }] });
-  const cases: readonly (readonly [name: string, isAccepted: boolean, entries: readonly Entry[], first?: number])[] = [
-    ["an election and a signed certificate", true, [noop(2), command(13, { Op: "increment-provider-serial" })]],
-    ["a key", false, [write]],
-    ["a rotation of the CA", false, [command(13, { Op: "set-roots-config" })]],
-    ["converted intentions", true, [intentions, command(12, { Op: "delete-all" })]],
-    ["an intention", false, [command(12, { Op: "delete-all" }), intentions]],
-    ["a new agent", true, [command(0, node), alive]],
-    ["changes of a running agent", true, [alive, tagged("x"), tagged("x"), removal]],
-    ["an agent that failed", true, [alive, failed]],
-    ["an agent that left and returned", true, [alive, command(1, node), alive]],
-    ["a server that was stopped first", true, [alive, removal, health("critical", nodeId)]],
-    ["a user's registration at an agent's node", false, [alive, command(0, { Node: "new", ID: "1" })]],
-    ["overridden tags", false, [alive, tagged("x"), tagged("y")]],
-    ["a registration at a failed node", false, [failed, command(0, node)]],
-    ["a deregistration shortly before a failure", false, [alive, removal, failed]],
-    ["the removal of an agent's node", false, [alive, command(1, node)]],
-    [
-      "a built-in policy that was written again",
-      true,
-      [policy("A built-in policy that grants read and write access to all Consul features")],
-    ],
-    ["a new description of a built-in policy", false, [policy("b")]],
-    ["a node without an agent", false, [command(0, node)]],
-    ["the removal of a node without an agent", false, [command(1, node)]],
-    ["the same voters", true, [voters(nodeId)]],
-    ["one more voter", false, [voters(nodeId, "b")]],
-    ["lost its first entries", false, [noop(2)], 30],
-  ];
-  for (const [name, isAccepted, entries, first = 26] of cases)
-    it(`consul migrate undo ${isAccepted ? "gives up" : "keeps"} a log of Consul that has ${name}`, async () => {
-      const dataDir = await ofProconsul();
-      await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
-      const { code, output } = await undo(withConsulLog(dataDir, entries, first));
-      assert.deepEqual([code, /could lose acknowledged/.test(output)], isAccepted ? [0, false] : [1, true], output);
-    });
-
   it("`consul migrate undo` takes a server for a secondary only if its configuration has the right datacenter", async () => {
     const dataDir = await ofProconsul();
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3 }));
