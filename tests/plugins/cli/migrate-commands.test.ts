@@ -314,7 +314,7 @@ describe("saving the final snapshot", () => {
   });
 
   it("consul migrate save does not wait for a single voter, and records no commit index for it", async () => {
-    const { outcome, saved } = await save([serverOf("a"), serverOf("b", false), serverOf("c", false)], []);
+    const { outcome, saved } = await save([serverOf("a"), serverOf("b", false), serverOf("c", false)], [{}, follower]);
     assert.match(assertAccepted(outcome), /^Saved \/tmp\/a\.snap at index 25\. This server is the only voter.*\n$/);
     assert.equal((await unpack(saved?.content ?? assert.fail())).meta.lastCommit, undefined);
   });

@@ -243,6 +243,12 @@ describe("the steps of consul migrate undo", () => {
     await assertUndo((await afterMigrateIn()).add(ofConsul()), /Consul was started on \/data/);
   });
 
+  it("consul migrate undo never renames the only log of the previous program, even next to a migration's record", async () => {
+    const server = new StoppedServer(ofConsul(), { "raft/migrate.json": '{"to":"Proconsul"}' });
+    assert.match(assertAccepted(await server.undo()), /Already rolled back/);
+    assert.deepEqual(server.changes, []);
+  });
+
   it("consul migrate undo sets aside the files of an interrupted second attempt", async () => {
     const server = (await afterMigrateIn()).add({ "raft.new-proconsul-1/a": "" });
     const prepared = server.contentOf("raft");
