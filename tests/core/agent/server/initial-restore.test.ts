@@ -1,9 +1,13 @@
 /** The first leader, if it has no snapshot itself, or if the servers have different ones. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { createRuntime } from "../../../../adapters/node/runtime.ts";
 import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { root } from "../../../support/system.ts";
 
 function leaderOf(catalog: Catalog, members: readonly object[] = []): InitialRestore {
   const raft = { readIndex: async () => 0, whenApplied: async () => {}, servers: () => [] };
@@ -36,6 +40,21 @@ describe("a leader whose servers have different files", () => {
 });
 
 describe("a leader that consul migrate in has prepared", () => {
+  it("InitialRestore takes the first voters from raft/restore.snap, and continues at a much higher term", async () => {
+    const { crypto, compression } = createRuntime();
+    const content = readFileSync(join(root, "tests/vectors/consul-1.21/snapshots/1.21-plain.snap"));
+    const stat = async (path: string) => (path === "data/raft/restore.snap" ? { size: 0 } : undefined);
+    const restore = new InitialRestore({
+      runtime: { crypto, compression, host: { stat, readFile: async () => content } },
+      config: { restore: "", dataDir: "data" },
+      files: { get: async () => new Uint8Array() },
+    } as never);
+    await restore.prepare();
+
+    // The snapshot ends at index 25 of term 2.
+    const servers = [{ id: "f10a926e-a97b-6f78-a8c4-fb8c6426d3b7", address: "127.9.0.1:8300", voter: true }];
+    assert.deepEqual(await restore.readInitialState?.(), { servers, term: 2 + 25 * 1024 });
+  });
   it("InitialRestore restores the prepared file only when a majority of the voters announces it", async () => {
     const holders = ["a"];
     let restores = 0;

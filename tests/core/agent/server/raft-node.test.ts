@@ -1,9 +1,10 @@
 import { memoryStorage } from "../../../../adapters/shared/storage/memory.ts";
 import { writeReplicatedRecords } from "../../../../core/agent/leader/replication.ts";
 import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
-import { RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
+import { type InitialRaftState, RaftNode } from "../../../../core/agent/server/raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
+import { undoneMoveBackPath } from "../../../../core/config/migration.ts";
 import type { ServerSelfReport } from "../../../../core/peers/handshake.ts";
 import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
@@ -11,7 +12,7 @@ import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { commandBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { emptyBytes, equalBytes } from "../../../../core/types/bytes.ts";
+import { emptyBytes, equalBytes, utf8 } from "../../../../core/types/bytes.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
@@ -27,6 +28,8 @@ async function start({
   storage = memoryStorage(),
   nodeId = "a",
   bootstrap = false,
+  dataDir = undefined as string | undefined,
+  initial = undefined as InitialRaftState | undefined,
 } = {}) {
   const catalog = new Catalog();
   const clock = new VirtualClock();
@@ -36,7 +39,7 @@ async function start({
   const group = new RaftNode({
     runtime,
     storage,
-    config: { ...(await testConfig()), dataDir: undefined, devMode: false, bootstrap },
+    config: { ...(await testConfig()), dataDir, devMode: false, bootstrap },
     nodeId,
     sockets: true,
     logger: silent,
@@ -51,13 +54,17 @@ async function start({
     },
     state: new StateMachine({ catalog, clock, metrics: new RequestAndApplyMetrics(noMetrics) }),
   });
-  await group.start("10.0.0.1:8300", {
-    onLeading: () => {},
-    onLeader: (leader) => leaders.push(leader),
-    onConfiguration: () => {},
-    onWriteFailure: () => {},
-    onFatal: (error) => assert.fail(String(error)),
-  });
+  await group.start(
+    "10.0.0.1:8300",
+    {
+      onLeading: () => {},
+      onLeader: (leader) => leaders.push(leader),
+      onConfiguration: () => {},
+      onWriteFailure: () => {},
+      onFatal: (error) => assert.fail(String(error)),
+    },
+    initial && (async () => initial),
+  );
   await clock.advance(0);
   return { group, sent, leaders, clock, catalog, storage };
 }
@@ -196,5 +203,37 @@ describe("RaftNode", () => {
     const joining = await start({ storage, nodeId: "b" });
     assert.equal(joining.group.isLeader(), false);
     await joining.group.stop();
+  });
+});
+
+describe("RaftNode after consul migrate", () => {
+  it("RaftNode starts with the servers and the term of a migration", async () => {
+    const servers = ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true }));
+    const { group } = await start({ initial: { servers, term: 5000 } });
+    assert.deepEqual([group.servers(), group.term], [servers, 5000]);
+    await group.stop();
+  });
+
+  it("RaftNode ignores a candidate whose log is from before the migration", async () => {
+    const servers = ["a", "b", "c"].map((id) => ({ id, address: `${id}:8300`, voter: true }));
+    const { group, sent, clock } = await start({ initial: { servers, term: 5000 } });
+    const getsReply = async (lastTerm: number): Promise<boolean> => {
+      sent.length = 0;
+      group.receive("b", encodeMessage({ kind: "preVote", from: "b", to: "a", term: 5001, lastIndex: 9, lastTerm }));
+      await clock.advance(0);
+      return sent.includes("preVoteReply to b");
+    };
+    // The first entry of a newly prepared server has the term 1.
+    for (const lastTerm of [1, 5000]) assert.equal(await getsReply(lastTerm), true);
+    for (const lastTerm of [2, 4999]) assert.equal(await getsReply(lastTerm), false);
+    await group.stop();
+  });
+
+  it("RaftNode continues above the terms of a `migrate back` that was undone", async () => {
+    const storage = memoryStorage();
+    await storage.files.put(undoneMoveBackPath, utf8('{"to":"Consul","start":{"term":5000}}'));
+    const { group } = await start({ storage, dataDir: "/data" });
+    assert.equal(group.term, 5000 + 1024);
+    await group.stop();
   });
 });
