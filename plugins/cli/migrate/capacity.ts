@@ -1,4 +1,4 @@
-/** Whether the data of a move fits into the memory of a server. */
+/** Checks whether the migrated data fits into a server's memory. */
 
 import { describeMemoryShortage, inMebibytes, type ServerRequirements } from "../../../core/api/requirements.ts";
 import { unlimitedMemory } from "../../../core/limits/memory-shares.ts";
@@ -7,7 +7,7 @@ import type { CliContext } from "../context.ts";
 export interface Capacity {
   /** What the data needs, and which memory was assumed. */
   readonly lines: readonly string[];
-  /** Why the move must be refused, with the remedy. */
+  /** Why the data does not fit, and what to do about it. Undefined if it fits. */
   readonly shortage: string | undefined;
 }
 
@@ -17,8 +17,8 @@ export function checkCapacity({ memory }: CliContext, requirements: ServerRequir
   const limits = memory?.limits() ?? unlimitedMemory;
   const assumed = Number.isFinite(limits.total) ? `${inMebibytes(limits.total)} of memory` : "unlimited memory";
   const lines = [
-    `Each server needs about ${inMebibytes(memoryMin.total)} of memory, better ${inMebibytes(memoryAdvised.total)}, and ${inMebibytes(diskBytes)} of disk space.`,
-    `Assumed: the servers have ${assumed}, like this command. If they have another limit, run it with CONSUL_MEMORY_MIB set to that.`,
+    `Each server needs about ${inMebibytes(memoryMin.total)} of memory (${inMebibytes(memoryAdvised.total)} recommended) and ${inMebibytes(diskBytes)} of disk space.`,
+    `This check assumes that the servers have ${assumed}, as this command does. If their limit is different, set CONSUL_MEMORY_MIB to it and run the command again.`,
   ];
   return { lines, shortage: describeMemoryShortage(requirements, limits) };
 }
