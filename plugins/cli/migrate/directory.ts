@@ -32,11 +32,11 @@ export interface MoveRecord {
   readonly sha256: string;
   readonly index: number;
   /** Release 1.0.0-rc.1 did not write it. */
-  readonly start?: SnapshotFacts;
+  readonly start?: MigratedState;
 }
 
-/** The facts of the snapshot that later commands need. */
-export interface SnapshotFacts {
+/** What later commands need to know about the snapshot that was migrated. */
+export interface MigratedState {
   /** The new servers' elections begin above this term. */
   readonly term: number;
   /** Node IDs. */

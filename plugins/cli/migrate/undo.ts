@@ -24,6 +24,7 @@ import {
   type DirectoryOptions,
   findKeptLog,
   keptLogName,
+  type MigratedState,
   type MoveRecord,
   openDataDirectory,
   otherProgram,
@@ -31,7 +32,6 @@ import {
   readFailed,
   readRecord,
   runPlan,
-  type SnapshotFacts,
   stagedFolder,
   undoneFolder,
   undoneLogName,
@@ -122,7 +122,7 @@ async function findWriteSinceMove(
   directory: DataDirectory,
   program: ConsulOrProconsul,
   after: number,
-  start: SnapshotFacts,
+  start: MigratedState,
 ): Promise<string | undefined> {
   const folder = `${directory.path}/raft`;
   const { config } = directory.settings;
