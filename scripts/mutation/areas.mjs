@@ -11,6 +11,15 @@ export const areas = {
     ),
     tests: ["adapters/shared/wal", "adapters/shared/snapshot-file", "runtimes/storage"],
   },
+  raft: {
+    sources: ["core/raft"],
+    // Not the simulation in core/raft/cluster, which is no part of `npm test`.
+    tests: [
+      ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log"].map((name) => `core/raft/${name}`),
+      ...["metrics", "pieces", "recorded", "recovery", "restore", "rules/", "snapshot"].map((name) => `core/raft/${name}`),
+      ...["raft/uncommitted", "raft/wire", "agent/server/recovery"].map((name) => `core/${name}`),
+    ],
+  },
   checks: {
     sources: ["core/agent/checks"],
     tests: ["core/agent/checks/", "core/agent/local/registrations", "core/agent/local/reboot", "adapters/connection-checks"],
@@ -98,6 +107,15 @@ export const areas = {
       ...["plugin-commands", "required-plugins", "user-plugins", "validate-plugins"].map((name) => `adapters/compose/${name}.ts`),
     ],
     tests: ["core/plugin/", "adapters/plugin/", "adapters/compose/plugin-"],
+  },
+  migrate: {
+    sources: [
+      "plugins/cli/migrate",
+      "plugins/cli/commands/migrate.ts",
+      "core/config/migration.ts",
+      "adapters/compose/data-files.ts",
+    ],
+    tests: ["plugins/cli/migrate", "adapters/compose/data-files"],
   },
   edge: {
     sources: ["adapters/edge"],

@@ -1,10 +1,11 @@
 /**
- * The data directory of a stopped server, as move.ts and undo.ts change it. They only rename:
+ * The data directory of a stopped server. move.ts and undo.ts never delete anything in it. They
+ * rename directories, using these names:
  *
  *   raft.consul, raft.proconsul   the newest log of that program. Earlier ones have a number
- *   raft.new-PROGRAM-DIGEST       the next folder raft, while it is written
- *   raft.undone-PROGRAM           the folder of the last move, if that was given up
- *   raft.unused                   any other, with a number if the name is taken
+ *   raft.new-PROGRAM-DIGEST       the next raft directory, while it is being written
+ *   raft.undone-PROGRAM           the raft directory of the last migration, if that was undone
+ *   raft.unused                   any other directory, with a number if the name is taken
  */
 import { parseAddress } from "../../../core/ports/net.ts";
 import { type Bytes, text } from "../../../core/types/bytes.ts";
@@ -25,17 +26,17 @@ export interface DataDirectory extends Disk, DirectoryOptions {
   readonly path: string;
 }
 
-/** Says which snapshot a folder `raft` was prepared with. */
+/** Records which snapshot a `raft` directory was prepared with. */
 export interface MoveRecord {
   readonly to: ConsulOrProconsul;
   readonly sha256: string;
   readonly index: number;
   /** Release 1.0.0-rc.1 did not write it. */
-  readonly start?: SnapshotFacts;
+  readonly start?: MigratedState;
 }
 
-/** The facts of the snapshot that later commands need. */
-export interface SnapshotFacts {
+/** What later commands need to know about the snapshot that was migrated. */
+export interface MigratedState {
   /** The new servers' elections begin above this term. */
   readonly term: number;
   /** Node IDs. */
@@ -61,21 +62,22 @@ export const readFailed = "Error reading the data directory";
 export const lastSeenName = "server_metadata.json";
 
 export async function openDataDirectory(context: CliContext, options: DirectoryOptions): Promise<DataDirectory> {
-  if (context.dataFiles === undefined) throw new CommandError("This runtime has no disk.");
+  if (context.dataFiles === undefined)
+    throw new CommandError("This command needs a file system, which this runtime does not provide");
   const directory = { ...options, context, host: context.host, files: await context.dataFiles(), path: options.settings.dataDir };
   await orFail(readFailed, requireOwnDirectory(directory, directory.path));
   return directory;
 }
 
 /**
- * Locks the directory, and takes the steps of a plan, unless there are reasons against it and no
- * -force. Returns the number of steps.
+ * Locks the directory, calls `check`, and runs the steps of the plan that it returns. If a check
+ * failed and -force is not set, throws without running any step. Returns the number of steps.
  */
 export async function runPlan(
   { context, files, path, isDryRun, isForced }: DataDirectory,
   check: () => Promise<{ readonly reasons: readonly (string | undefined)[]; readonly plan: Plan }>,
 ): Promise<number> {
-  const lock = await orFail("Cannot prepare the directory", files.lock(path, { isDryRun }));
+  const lock = await orFail("Cannot lock the data directory", files.lock(path, { isDryRun }));
   try {
     const checked = await orFail(readFailed, check());
     const reasons = checked.reasons.filter((reason) => reason !== undefined);
@@ -83,7 +85,7 @@ export async function runPlan(
     for (const reason of reasons) printLine(context, `Ignored because of -force: ${reason}`);
     for (const step of checked.plan.steps) {
       printLine(context, `${isDryRun ? "Would" : "Will"} ${step.text}`);
-      if (!isDryRun) await orFail(`Cannot ${step.text}. Remove the cause, and repeat the command`, step.run());
+      if (!isDryRun) await orFail(`Cannot ${step.text}. Fix the following error, and then run the command again`, step.run());
     }
     return checked.plan.steps.length;
   } finally {
@@ -91,7 +93,7 @@ export async function runPlan(
   }
 }
 
-/** A list of steps, which knows the names that the directory has after them. */
+/** A list of steps. It tracks which names will exist in the data directory after they have run. */
 export class Plan {
   readonly steps: { readonly text: string; readonly run: () => Promise<void> }[] = [];
   readonly #directory: DataDirectory;
@@ -102,7 +104,7 @@ export class Plan {
     this.#names = new Set(names);
   }
 
-  /** `text` follows "Would". */
+  /** `text` describes the step, and is printed after "Will" or "Would". */
   add(text: string, run: () => Promise<void>): void {
     this.steps.push({ text, run });
   }
@@ -135,13 +137,13 @@ export function undoneLogName(program: ConsulOrProconsul): string {
   return `raft.undone-${program.toLowerCase()}`;
 }
 
-/** The name of the log of `program` that a move has set aside, if there is one. */
+/** Returns the name under which a migration has kept the log of `program`, if there is one. */
 export async function findKeptLog(directory: DataDirectory, program: ConsulOrProconsul): Promise<string | undefined> {
   const name = keptLogName(program);
   return (await detectLogOwner(directory, `${directory.path}/${name}`)) === program ? name : undefined;
 }
 
-/** Writes a file for its owner alone, so that it is complete and durable once it has its name. */
+/** Writes a file that only its owner can read. It is renamed once it is complete and durable. */
 export async function writeFileAtomically(host: Disk["host"], path: string, content: Bytes): Promise<void> {
   await host.writeFile(`${path}.tmp`, content, 0o600);
   await host.renameFile(`${path}.tmp`, path);
@@ -151,18 +153,22 @@ async function requireOwnDirectory({ host, files }: Disk, dataDir: string): Prom
   const names = await listDirectory(host, dataDir);
   const own = ["node-id", "serf"].find((name) => names.includes(name));
   if (own === undefined)
-    throw new CommandError(`${dataDir} is not the data directory of an agent: it has neither node-id nor serf`);
+    throw new CommandError(
+      `${dataDir} is not the data directory of an agent: it contains neither a node-id file nor a serf directory`,
+    );
   if (await files.isForeign(`${dataDir}/${own}`))
-    throw new CommandError(`${dataDir}/${own} belongs to another user, who could not read the new files. Run this as that user`);
+    throw new CommandError(
+      `${dataDir}/${own} belongs to another user, who would not be able to read the files that this command creates. Run the command as that user`,
+    );
   if (names.includes("raft") && (await files.isMountPoint(`${dataDir}/raft`)))
     throw new CommandError(
-      `${dataDir}/raft is a mount point, which cannot be renamed. Copy the data directory with "cp -a", prepare the copy, replace the contents of this raft with those of the copy's, and remove ${lastSeenName} here`,
+      `${dataDir}/raft is a mount point, so it cannot be renamed. Instead, copy the data directory with "cp -a", and run this command on the copy. Then replace the contents of ${dataDir}/raft with the contents of the copy's raft directory, and remove ${dataDir}/${lastSeenName}`,
     );
 }
 
 /**
- * Throws if Consul has locked the folder `raft`. Returns why it may still run, although no lock was
- * found. {@link runPlan} finds a running Proconsul.
+ * Throws if Consul holds a lock in the `raft` directory. If there is no lock but Consul may still
+ * be running, returns the reason. A running Proconsul is detected by {@link runPlan} instead.
  */
 export async function checkStopped(directory: DataDirectory, written: string | undefined): Promise<string | undefined> {
   const { context, files, path } = directory;
@@ -177,10 +183,11 @@ export async function checkStopped(directory: DataDirectory, written: string | u
   }
   const address = written === undefined ? undefined : parseAddress(written);
   const port = address === undefined ? "unreachable" : await probePort(context, address);
-  if (port === "open") return `This server still seems to run: its address ${written} accepts connections. Stop it first`;
+  if (port === "open")
+    return `This server seems to be running, because its address ${written} accepts connections. Stop it first`;
   if (port === "closed" || seesLocks) return undefined;
-  const silence = written === undefined ? "is unknown without its configuration" : `${written} does not answer`;
-  return `Cannot tell whether this server still runs: its lock cannot be seen from here, and its address ${silence}. If it has stopped, use -force`;
+  const silence = written === undefined ? "is unknown without its configuration" : `${written} does not respond`;
+  return `Cannot tell whether this server is still running: this command cannot test Consul's file lock, and the server's address ${silence}. If you are sure that it has stopped, use -force`;
 }
 
 export async function readRecord({ host, path }: DataDirectory, name: string): Promise<MoveRecord | undefined> {

@@ -2,8 +2,8 @@
  * The steps of `consul migrate save` that need a running cluster.
  *
  * A leader that has lost its majority still appends the writes that reach it, and never commits
- * them. Its log does not show where they begin, and a follower does not know it. So the command
- * watches one server lead and step down, and notes its final commit index in the snapshot.
+ * them. Neither its log nor a follower can tell where these writes begin. The command therefore
+ * watches the leader until it steps down, and records its final commit index in the snapshot.
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { pause } from "../../../core/ports/clock.ts";
@@ -21,7 +21,7 @@ const stepDownTimeout: Millis = 15 * 60_000;
 interface Leadership {
   readonly term: number;
   readonly peers: number;
-  /** The signal that stops a server with this configuration, and does not make it leave. */
+  /** The signal that stops a server with this configuration without making it leave the cluster. */
   readonly signal: "SIGTERM" | "SIGKILL";
 }
 
@@ -29,8 +29,9 @@ interface Leadership {
 export async function requireLeader(api: Api): Promise<Leadership> {
   const { isLeader, term, peers, leavesOnTerminate, leader } = await raftStatus(api);
   if (isLeader) return { term, peers, signal: leavesOnTerminate ? "SIGKILL" : "SIGTERM" };
-  const where = leader === "" ? '"consul operator raft list-peers" names it' : `its server address is ${leader}`;
-  throw new CommandError(`This agent is not the leader. Give the leader's HTTP address with -http-addr; ${where}`);
+  const where =
+    leader === "" ? 'To find the leader, run "consul operator raft list-peers"' : `The leader's RPC address is ${leader}`;
+  throw new CommandError(`This agent is not the leader. Pass the leader's HTTP address with -http-addr. ${where}`);
 }
 
 /** Resolves when the leader has stepped down, and has applied all it committed. */
@@ -43,13 +44,13 @@ export async function awaitStepDown({ clock }: CliContext, api: Api, led: Leader
       );
     if (lastLogTerm > led.term)
       throw new CommandError(
-        "There was an election in the meantime. Start any server that you have stopped, and run this command again",
+        "A leader election took place while this command was waiting. Start any server that you have stopped, and run this command again",
       );
     if (!isLeader && isApplied) return { term: led.term, index: commitIndex };
     await pause(clock, pollInterval);
   }
   throw new CommandError(
-    `The server still leads after ${stepDownTimeout / 60_000} minutes. Run this command again, and stop the other servers`,
+    `This server is still the leader after ${stepDownTimeout / 60_000} minutes. Run this command again, and stop all other servers when it asks you to`,
   );
 }
 
