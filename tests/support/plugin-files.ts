@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
-/** A temporary directory with files that only this user can change, as the plugin loader demands. */
+/** A temporary directory whose files only this user can change, as the plugin loader demands. */
 export function pluginFiles(files: Readonly<Record<string, string>>) {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "plugins-")));
   const at = (name: string): string => join(folder, name);

@@ -166,14 +166,14 @@ describe("registrations that take an identity", () => {
     serviceOfAgent({ service: undefined, nodeMeta: undefined, checks: [checkFields("serfHealth")], ...more });
   const stranger = { id: "x", address: elsewhere };
 
-  for (const [subject, claim, isRejected] of [
+  for (const [subject, { node, ...claim }, isRejected] of [
     ["its own name and address", { node: "C", id: "C", address }, false],
     ["its own name without an address", { node: "C", id: "C", address: "" }, false],
     ["another name", { node: "D", id: "C", address }, true],
     ["another address", { node: "C", id: "C", address: elsewhere }, true],
   ] as const)
     it(`a registration with a live node's ID and ${subject} is ${isRejected ? "rejected" : "accepted"}`, () => {
-      assert.equal(guardIn(live).rejectReasonOf(registration(claim.node, claim)) !== undefined, isRejected);
+      assert.equal(guardIn(live).rejectReasonOf(registration(node, claim)) !== undefined, isRejected);
     });
 
   it("a registration without an ID conflicts with no node that has none", () => {
