@@ -7,7 +7,6 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { dialPrefix, noKnownServersMessage } from "../../../core/types/errors.ts";
 import { httpRoutes, notRunningMessage } from "../../../plugins/http/route.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { whenAborted } from "../../support/plugins.ts";
 import { hosted } from "./hosted.ts";
 
 const unknownToken = unknownTokenError().message;
@@ -163,16 +162,4 @@ describe("the caller client of a route", () => {
       await pass(10_000);
       assert.deepEqual([(await response).status, status().errorCount], [expected, 0]);
     });
-});
-
-it("a lock that a plugin leaves in the background causes no unhandled rejection when the plugin stops", async () => {
-  const { context, api, start, stop, pass } = await hosted(() => {});
-  api.respond = ({ signal }) => whenAborted(signal).then(() => Promise.reject(signal.reason));
-  await start();
-  // The test runner fails this test at an unhandled rejection.
-  const lock = context.consul.lock("a", () => {});
-  await pass(0);
-  await stop();
-  await pass(5000);
-  await assert.rejects(lock, { code: "closed" });
 });

@@ -12,7 +12,7 @@ import { checkFields, registration, serviceFields } from "../../support/registra
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { service, slice } from "./objects.ts";
 
-/** Each call of `lead` starts a new leadership, for which the API server has no objects. */
+/** Each call of `lead` starts a new leadership, for which the API server lists `objects`. */
 function setUp() {
   const catalog = new Catalog();
   const clock = new VirtualClock();
@@ -32,11 +32,15 @@ function setUp() {
   const gauge = (name: string) => ({ set: (value: number) => gauges.set(name, value), remove: () => gauges.delete(name) });
   const server = { catalogReader: catalog, store: { writeAsLeader, now: () => clock.wall() } } as unknown as ServerContext;
   const logger = { log: (...parts: unknown[]) => logged.push(JSON.stringify(parts)) } as unknown as InformerContext["logger"];
-  async function lead(block: object = {}, { listTime = 0, isApiAway = false } = {}): Promise<void> {
+  async function lead(block: object = {}, { listTime = 0, isApiAway = false, objects = [] as object[] } = {}): Promise<void> {
     cancel.abort();
     cancel = new CancelSource();
     const openClient: InformerContext["openClient"] = async ({ apiVersion, resource }) => ({
-      list: () => (isApiAway ? new Promise(() => {}) : pause(clock, listTime).then(() => "1")),
+      async list(visit) {
+        await (isApiAway ? new Promise(() => {}) : pause(clock, listTime));
+        for (const object of objects) if ("spec" in object === (resource === "services")) visit(object as Json);
+        return "1";
+      },
       watch: (_version, visit) => new Promise(() => watchers.set(`${apiVersion}/${resource}`, visit)),
     });
     const settings = parseSettings({ enabled: true, namespaces: ["*"], ...block })!;
@@ -238,10 +242,10 @@ describe("the writes of the Kubernetes sync", () => {
   it("a new leader resyncs as soon as it has listed the objects, also if that happens during an eviction", async () => {
     const { lead, deploy, addressesOf, pass } = setUp();
     await lead({ shared_services: ["shop/evicted"] });
-    for (const name of ["evicted", "deleted"]) deploy(`shop/${name}`, ["10.0.0.1"]);
+    deploy("shop/evicted", ["10.0.0.1"]);
     await pass(1000);
-    await lead({}, { listTime: 50 });
-    assert.deepEqual([addressesOf("evicted"), addressesOf("deleted-shop")], [[], []]);
+    await lead({}, { listTime: 50, objects: [service("shop/new"), slice("shop/new", ["10.0.0.2"])] });
+    assert.deepEqual([addressesOf("evicted"), addressesOf("new-shop")], [[], ["10.0.0.2"]]);
   });
 
   it("the sync finds its instances in lists that the catalog returns in parts", async () => {
