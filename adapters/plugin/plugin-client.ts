@@ -12,7 +12,7 @@ import { anyCancel } from "../../plugins/http/request.ts";
 import { notRunningMessage } from "../../plugins/http/route.ts";
 import { ConsulError } from "../client/errors.ts";
 import type { Interceptor } from "../client/transport.ts";
-import { createInProcessClient, type InProcessClient } from "./support/client.ts";
+import { createInProcessClient, disconnectedError, type InProcessClient } from "./support/client.ts";
 import type { PluginScope } from "./support/scope.ts";
 
 const retryDelayMin: Millis = 50;
@@ -48,6 +48,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
   const sendWithRetries: Interceptor = async (send, signal) => {
     // `start` is called only once, so its calls wait for as long as it takes.
     const isCalledInStart = status.state === "starting";
+    const isCalledInStop = stopping.aborted;
     const deadline = clock.monotonic() + clusterWaitMax;
     const backoff = new Backoff({ min: retryDelayMin, max: retryDelayMax });
 
@@ -55,7 +56,12 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
       try {
         return await send();
       } catch (error) {
-        if (stopping.aborted || !(error instanceof ConsulError)) throw error;
+        if (!(error instanceof ConsulError)) throw error;
+        if (stopping.aborted) {
+          // A call that was still waiting for the cluster has failed only because the plugin stops.
+          const wasWaiting = !isCalledInStop && isTooEarly(error);
+          throw wasWaiting ? disconnectedError() : error;
+        }
 
         const isOverdue = clock.monotonic() > deadline;
         if (isOverdue && !isCalledInStart) throw error;

@@ -116,6 +116,16 @@ describe("a plugin's client", () => {
     );
   });
 
+  it("a lock that waits for a leader rejects with `closed` when its plugin stops, which needs no handler", async () => {
+    const { api, context, start, stop, pass } = await hosted(() => {});
+    api.respond = () => new Response("No cluster leader", { status: 500 });
+    await start();
+    const code = context.consul.lock("a", () => assert.fail("the lock was acquired")).catch(({ code }) => code);
+    await pass(100);
+    await stop();
+    assert.equal(await code, "closed");
+  });
+
   it("a plugin's client rejects a call beyond 4,096 in progress, and does not count finished ones", async () => {
     const { clock, context, start, pass } = await hosted(() => {});
     await start();
