@@ -294,9 +294,9 @@ describe("the listeners and sinks of a plugin", () => {
     const metrics: unknown[] = [];
     const { host, start, stop } = await hosted(({ addMetricSink }) => addMetricSink((metric) => metrics.push(metric)));
     const labels = { phase: "setup" };
-    for (const next of [start, stop, nothing]) {
+    for (const [phase, next] of Object.entries({ start, stop, nothing })) {
       host.extensions(metricSinks)[0]?.("gauge", "g", labels, 1);
-      labels.phase = next.name;
+      labels.phase = phase;
       await next();
     }
     assert.deepEqual(metrics, [{ kind: "gauge", name: "g", labels: { phase: "start" }, value: 1 }]);

@@ -116,11 +116,11 @@ describe("SecondaryReplicator", () => {
     const options = { token: "t", datacenter: "dc1", consistency: "default", cancel: new CancelSource() } as const;
     const keys = new Set<string>();
     for (const query of [{ kind: "aclRoles" }, { kind: "aclPolicies" }] as const) {
-      async function readShared(request: { key: string; query: object; options: object; render(): object }, blocking: object) {
+      const readShared = async (request: { key: string; query: object; options: object; render(): object }, blocking: object) => {
         keys.add(request.key);
         assert.deepEqual([request.query, request.options, request.render()], [query, options, {}]);
         assert.deepEqual(blocking, { minIndex: 7, wait: 60_000, cancel: options.cancel });
-      }
+      };
       await waitForPrimaryChange({ readShared } as never, query, 7, options);
     }
     assert.equal(keys.size, 2);
