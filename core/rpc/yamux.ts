@@ -15,12 +15,14 @@
  *   - It also stops while more than `controlBytesMax` of its control frames wait to be sent.
  *   - The connection's account is charged with what the session and its streams buffer.
  */
+
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { SharedTurns } from "../limits/turns.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
+import { Fifo } from "../structures/fifo.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { type Bytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
@@ -334,7 +336,7 @@ class Stream implements YamuxStream {
   /** How many bytes the other side may still send. */
   #receiveWindow = windowBytes;
   #consumedBytes = 0;
-  readonly #received: Bytes[] = [];
+  readonly #received = new Fifo<Bytes>();
   readonly #pending: Bytes[] = [];
   #reader: Waiter<Bytes | undefined> | undefined;
   #drainWaiters: Waiter<void>[] = [];
@@ -464,8 +466,7 @@ class Stream implements YamuxStream {
   fail(reason: Error): void {
     if (this.#failure !== undefined) return;
     this.#failure = reason;
-    for (const chunk of this.#received) this.#link.consumed(chunk.length);
-    this.#received.length = 0;
+    while (this.#received.length > 0) this.#link.consumed((this.#received.shift() as Bytes).length);
     this.#pending.length = 0;
     this.#reader?.reject(reason);
     this.#reader = undefined;
