@@ -15,7 +15,7 @@ import { countResponses } from "./client.ts";
 import { type Agent, heapPort, startCluster } from "./cluster.ts";
 import { snapshotFileName } from "./heap-snapshots.ts";
 import { appendRecord, type Sample } from "./records.ts";
-import { churn, rotateCertificate, rotateGossipKey, transferLeadership, watch } from "./workload.ts";
+import { churn, fillTokenCaches, rotateCertificate, rotateGossipKey, transferLeadership, watch } from "./workload.ts";
 
 /** Concurrent rounds share Raft's messages and writes, so they need less CPU than single ones. */
 const roundsPerBatch = 20;
@@ -36,6 +36,9 @@ export interface RunOptions {
 export async function runSoak(options: RunOptions): Promise<void> {
   const { folder, roundsPerSecond, heapSnapshots } = options;
   const agents = await startCluster(folder, options.executable);
+  const servers = agents.filter(({ role }) => role === "server");
+  const clients = agents.filter(({ role }) => role === "client");
+  await fillTokenCaches(servers[0] as Agent, clients);
   const began = performance.now();
   // Writing a heap snapshot stops an agent for seconds, so the workload pauses after each period.
   const periods = Math.max(1, heapSnapshots);
@@ -71,7 +74,6 @@ export async function runSoak(options: RunOptions): Promise<void> {
     for (const path of ["kv/ready", "health/service/consul"]) watch(agent, path).catch((error) => fail(agent, "watchers", error));
   }
   const within = (name: string) => agents.filter(({ datacenter }) => datacenter === name);
-  const servers = agents.filter(({ role }) => role === "server");
   // By default, a batch begins every 5 s. These periods are 10, 8 and 40 batches, which share no
   // factor with the nine agents. So each act meets the batches of every agent, and an agent gets
   // its certificate during its own batch.

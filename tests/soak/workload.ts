@@ -1,10 +1,19 @@
 /** The acts of applications and operators. Each rejects at its first failed request. */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createConnection } from "node:net";
 import { connect } from "node:tls";
 import { firstByte } from "../../core/rpc/first-byte.ts";
-import { type ChurnToken, churnRound, resolveService, type Send, sender } from "../support/churn.ts";
+import {
+  type ChurnToken,
+  churnRound,
+  createChurnToken,
+  deleteChurnToken,
+  resolveService,
+  type Send,
+  sender,
+} from "../support/churn.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { type Client, httpsPort, managementSecret, withClient } from "./client.ts";
 import { type Agent, createGossipKey, writeCertificate } from "./cluster.ts";
@@ -26,6 +35,32 @@ export function churn(agent: Agent): Promise<void> {
       assert.notEqual((await resolveService(client, "consul")).length, 0);
     }),
   );
+}
+
+/** A client agent keeps this many tokens that were used once, for an outage of the servers. */
+const cachedTokensMax = 4096;
+const tokensPerBatch = 32;
+
+/**
+ * Fills the token caches of the client agents with tokens like those of `churn`. At the default
+ * rate, the rounds would take over two hours to do that, and the caches would look like a leak.
+ */
+export async function fillTokenCaches(server: Agent, clients: readonly Agent[]): Promise<void> {
+  await withClient(server, async ({ admin }) => {
+    for (let count = 0; count < cachedTokensMax; count += tokensPerBatch) {
+      const names = Array.from({ length: tokensPerBatch }, () => `churn-${randomUUID()}`);
+      const tokens = await Promise.all(names.map((name) => createChurnToken(admin, name)));
+      for (const { AccessorID } of tokens) await waitUntilListed(admin, { path: "acl/tokens?dc=dc2", id: AccessorID });
+      await Promise.all(clients.map((agent) => useTokens(agent, tokens)));
+      await Promise.all(tokens.map((token) => deleteChurnToken(admin, token)));
+    }
+  });
+}
+
+function useTokens(agent: Agent, tokens: readonly ChurnToken[]): Promise<void> {
+  return withClient(agent, async (client) => {
+    for (const { SecretID } of tokens) await sender(client, SecretID)("GET", "agent/services");
+  });
 }
 
 /** ACL replication is asynchronous, so an application must wait before it uses a new token. */

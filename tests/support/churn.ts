@@ -31,10 +31,7 @@ export async function churnRound(
 ): Promise<void> {
   const name = `churn-${randomUUID()}`;
   const admin = sender(agent, managementSecret);
-  const own = ["service", "key"].map((resource) => `${resource} "${name}" { policy = "write" }`).join("\n");
-  const rules = `${own}\nnode_prefix "" { policy = "read" }\nsession_prefix "" { policy = "write" }`;
-  const policy = JSON.parse((await admin("PUT", "acl/policy", { Name: name, Rules: rules })).body);
-  const token = JSON.parse((await admin("PUT", "acl/token", { Policies: [{ ID: policy.ID }] })).body);
+  const token = await createChurnToken(admin, name);
   await onToken?.(token);
   const send = sender(agent, token.SecretID);
   const instance = { Node: "churn", Address: "10.0.0.1", Service: { Service: name, Port: 80 } };
@@ -63,7 +60,19 @@ export async function churnRound(
   await admin("PUT", `agent/service/deregister/${name}`);
   await admin("GET", `catalog/service/${name}`);
   await lookUp(agent, `missing-${name}`);
-  await admin("DELETE", `acl/token/${token.AccessorID}`);
+  await deleteChurnToken(admin, token);
+}
+
+/** Creates a token whose own policy allows writing the service and the key `name`. */
+export async function createChurnToken(admin: Send, name: string): Promise<ChurnToken> {
+  const own = ["service", "key"].map((resource) => `${resource} "${name}" { policy = "write" }`).join("\n");
+  const rules = `${own}\nnode_prefix "" { policy = "read" }\nsession_prefix "" { policy = "write" }`;
+  const policy = JSON.parse((await admin("PUT", "acl/policy", { Name: name, Rules: rules })).body);
+  return JSON.parse((await admin("PUT", "acl/token", { Policies: [{ ID: policy.ID }] })).body);
+}
+
+export async function deleteChurnToken(admin: Send, { AccessorID, Policies: [policy] }: ChurnToken): Promise<void> {
+  await admin("DELETE", `acl/token/${AccessorID}`);
   await admin("DELETE", `acl/policy/${policy.ID}`);
 }
 
