@@ -12,6 +12,9 @@ const escapeRegExp = (text) => text.replace(/[$()*+./?[\\\]^{|}]/g, "\\$&");
 const optimizerFlags =
   thisRuntime === "node" && process.version.startsWith("v20.") ? ["--no-turbo-inlining", "--interrupt-budget=1500000"] : [];
 
+/** A test process is short-lived, so it need not collect its old generation below this many MiB. */
+const heapFlag = "--initial-old-space-size=512";
+
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
  * summary, and `select` gives the flags that choose tests by name. job.mjs has the only timeout.
@@ -19,7 +22,7 @@ const optimizerFlags =
 const runners = {
   node: {
     // Other jobs use the other cores, so threads for garbage collection would only add work.
-    args: ["--single-threaded-gc", ...optimizerFlags, "--enable-source-maps", "--test-reporter=spec"],
+    args: ["--single-threaded-gc", ...optimizerFlags, heapFlag, "--enable-source-maps", "--test-reporter=spec"],
     select: (name) => [`--test-name-pattern=${escapeRegExp(name)}`],
     counts: { passed: /^ℹ pass (\d+)$/m, failed: /^ℹ fail (\d+)$/m, skipped: /^ℹ skipped (\d+)$/m },
   },

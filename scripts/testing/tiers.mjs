@@ -89,13 +89,15 @@ const rows = [
 
   // A simulated history is the same on every runtime, which the tests of determinism prove.
   { files: /^simulations\/(?:(?:gossip-)?determinism|seeds)$/, once: "default", everywhere: "all", group: "simulations" },
-  { files: /^simulations\/(?:mutants-fit|cluster-warnings|warning-storm)$/, once: "default" },
+  { files: /^simulations\/mutants-fit$/, once: "default" },
   { files: /^simulations\/(?:.*mutations|log|effects|command|warning-storm-5000)$/, once: "long" },
   { files: /^simulations\/(?:gossip|simulate)$/, once: "all", everywhere: "long" },
   { files: /^simulations\//, once: "all" },
 
   // These replace the global timers, so they share no process with tests that have real sockets.
   { files: /^adapters\/client\/scripted\//, once: "default", everywhere: "all", group: "adapters/client" },
+  // It runs five agents in real time.
+  { files: /^adapters\/playground-shell$/, once: "all", everywhere: "all" },
   { files: /^adapters\//, once: "default", everywhere: "all", group: "adapters" },
 
   // These search hundreds of random histories, or build lists of many thousand rows.

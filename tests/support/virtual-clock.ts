@@ -5,12 +5,17 @@
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Random } from "../../core/ports/random.ts";
 
+interface PendingTimer {
+  readonly at: number;
+  readonly fire: () => void;
+}
+
 export class VirtualClock implements Clock {
   /** A change is a step of the wall clock. */
   wallOffset = 0;
   #now = 0;
-  #made = 0;
-  #timers: { readonly at: number; readonly order: number; readonly fire: () => void }[] = [];
+  /** In the order of their creation. */
+  readonly #timers = new Set<PendingTimer>();
 
   monotonic(): number {
     return this.#now;
@@ -21,17 +26,13 @@ export class VirtualClock implements Clock {
   }
 
   after(delay: number, fire: () => void): Timer {
-    const timer = { at: this.#now + delay, order: this.#made++, fire };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((other) => other !== timer);
-      },
-    };
+    const timer = { at: this.#now + delay, fire };
+    this.#timers.add(timer);
+    return { cancel: () => void this.#timers.delete(timer) };
   }
 
   get pending(): number {
-    return this.#timers.length;
+    return this.#timers.size;
   }
 
   /** Lets `time` pass as a computation does: no timer fires. */
@@ -43,17 +44,21 @@ export class VirtualClock implements Clock {
   async advance(time: number): Promise<void> {
     const until = this.#now + time;
     for (;;) {
-      const next = this.#timers
-        .filter(({ at }) => at <= until)
-        .sort((left, right) => left.at - right.at || left.order - right.order)[0];
-      if (next === undefined) break;
-      this.#timers = this.#timers.filter((other) => other !== next);
+      const next = this.#earliestTimer();
+      if (next === undefined || next.at > until) break;
+      this.#timers.delete(next);
       this.#now = Math.max(this.#now, next.at);
       next.fire();
       await settle();
     }
     this.#now = until;
     await settle();
+  }
+
+  #earliestTimer(): PendingTimer | undefined {
+    let earliest: PendingTimer | undefined;
+    for (const timer of this.#timers) if (earliest === undefined || timer.at < earliest.at) earliest = timer;
+    return earliest;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Reading states of the original Consul, intact and corrupt. */
+
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -13,6 +14,7 @@ import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { root } from "../../support/system.ts";
 
 async function captured(): Promise<Bytes> {
@@ -135,7 +137,7 @@ describe("Consul snapshot import", () => {
     "roots of the CA": (ID) => [13, { ID, RootCert: filler }],
   };
   for (const [name, record] of Object.entries(hoarded))
-    it(`scanState rejects a Consul snapshot whose ${name} exceed the memory limit`, async () => {
+    slowTest(`scanState rejects a Consul snapshot whose ${name} exceed the memory limit`, async () => {
       let count = 0;
       const read = async () => {
         if (count++ === 0) return encode({ LastIndex: 1 });

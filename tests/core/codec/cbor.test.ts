@@ -2,6 +2,7 @@ import { decode, decodeZeroCopy, depthMax, encode, encodeToScratch, tryDecode } 
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCharacter, fc } from "../../support/property.ts";
+import { slowTest } from "../../support/repetitions.ts";
 
 /**
  * Encoded before anything else in this process: the first large batch of a server once came out as
@@ -62,7 +63,7 @@ describe("cbor", () => {
     assert.deepEqual(decodeZeroCopy(bytes(0x82, 0x78, 1, 0x61, 0x59, 0, 1, 255)), ["a", bytes(255)]);
   });
 
-  it("CBOR round-trips a map with more than 65,535 keys", () => {
+  slowTest("CBOR round-trips a map with more than 65,535 keys", () => {
     const large = Object.fromEntries(Array.from({ length: 70_000 }, (_, at) => [`k${at}`, at]));
     assert.deepEqual(tryDecode(encode(large))?.value, large);
   });

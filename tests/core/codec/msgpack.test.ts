@@ -15,6 +15,7 @@ import { finish } from "../../../core/limits/steps.ts";
 import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { bytesOf } from "../swim/support.ts";
 
 /** A reader whose source returns `chunk` bytes at a time. */
@@ -178,7 +179,7 @@ describe("msgpack", () => {
     }
   });
 
-  it("msgpack decode rejects millions of tiny values but accepts a dense service list", () => {
+  slowTest("msgpack decode rejects millions of tiny values but accepts a dense service list", () => {
     const list = (length: number, item: readonly number[]): Uint8Array => {
       const bytes = new Uint8Array(5 + length * item.length);
       Buffer.from(bytes.buffer, 5).fill(Uint8Array.from(item));

@@ -9,6 +9,7 @@
  * After each write, all earlier reads are repeated. A changed answer must have woken its readers,
  * and must have a higher index.
  */
+
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../../core/catalog/model/queries.ts";
 import type { EntryKind } from "../../../core/connect/config-entries.ts";
@@ -20,6 +21,7 @@ import type { JsonObject } from "../../../core/types/json.ts";
 import { deepEqual } from "../../../core/values/same.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { runBlocks } from "../../support/script.ts";
 import { Fixture } from "../agent/acl/fixture.ts";
 
@@ -135,7 +137,7 @@ describe("discovery chains", () => {
     assert.match(write(new Fixture(), allHttp, ...doubling), /is too large/);
   });
 
-  it("a config entry write is rejected only if it affects too many discovery chains to validate", () => {
+  slowTest("a config entry write is rejected only if it affects too many discovery chains to validate", () => {
     const fixture = new Fixture();
     const failover = `failover "*" { datacenters = [${times(500, (at) => `"dc${at}"`)}] }`;
     assert.equal(write(fixture, ...times(30, (at) => `write service-resolver s${at} ${failover}`)), "");

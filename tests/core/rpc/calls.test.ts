@@ -15,6 +15,7 @@ import type { Cancel } from "../../../core/types/cancel.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
@@ -290,7 +291,7 @@ describe("the server port", () => {
     assert.ok(aborted);
   });
 
-  it("RpcClient opens a second session for a call when 4,096 are pending on the first", async () => {
+  slowTest("RpcClient opens a second session for a call when 4,096 are pending on the first", async () => {
     const { world, client } = await serving({ "Test.Wait": () => new Promise(() => {}), "Status.Ping": async () => ({}) });
     const waiting = Array.from({ length: 4096 }, () => client.call(at, "Test.Wait", {}).catch(() => undefined));
     await world.settle(client.call(at, "Status.Ping", {}));

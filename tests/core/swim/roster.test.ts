@@ -10,6 +10,7 @@ import { calmLinks } from "../../simulator/gossip/network.ts";
 import { GossipWorld } from "../../simulator/gossip/world.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
+import { slowTest } from "../../support/repetitions.ts";
 
 interface Held {
   readonly name: string;
@@ -140,7 +141,7 @@ describe("a table of members", () => {
 });
 
 describe("members of a simulated pool", () => {
-  it("the gossip simulator produces the same history with shared and with separate member states", () => {
+  slowTest("the gossip simulator produces the same history with shared and with separate member states", () => {
     const history = (apart: boolean): string => {
       const world = new GossipWorld({ seed: 7, layer: "swim", apart });
       world.network.faults = { ...calmLinks, lossPerMille: 150, duplicatePerMille: 50, delayMax: 40 };

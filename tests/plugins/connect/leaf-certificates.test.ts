@@ -1,4 +1,5 @@
 /** The certificates of services at an agent: their schedule, and who gets them. */
+
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
 import { certificates } from "../../../adapters/shared/crypto/certificates.ts";
@@ -11,6 +12,7 @@ import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 
 const hour = 3_600_000;
@@ -130,7 +132,7 @@ describe("LeafCertificates", () => {
     assert.deepEqual(steps, ["begin", "end", "begin", "end"]);
   });
 
-  it("LeafCertificates does not let failed requests evict a cached certificate", async () => {
+  slowTest("LeafCertificates does not let failed requests evict a cached certificate", async () => {
     await using agent = await createAgent({ config: { connect } });
     const runtime = { ...createNodeApiRuntime({ name: "node" }, { logSink() {} }), certificates: { ...certificates } };
     const leaves = new LeafCertificates(agent.api, runtime, connectOf(agent).ca);

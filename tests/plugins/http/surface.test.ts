@@ -8,6 +8,7 @@ import { text } from "../../../core/types/bytes.ts";
 import { AgentError } from "../../../core/types/errors.ts";
 import { consulVersion } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { createAgentUnderTest, settle } from "./agent-under-test.ts";
 import { headerOf, send, sendDirectly } from "./support.ts";
 
@@ -182,7 +183,7 @@ describe("cached reads", () => {
     );
   });
 
-  it("the HTTP request target cache keeps few targets that were read once, and at most 8,192 in all", async () => {
+  slowTest("the HTTP request target cache keeps few targets that were read once, and at most 8,192 in all", async () => {
     const agent = await createAgentUnderTest();
     const targets = Array.from({ length: 9000 }, (_, key) => `/v1/kv/k${key}`);
     const countCachedAfterReading = async (): Promise<number> => {

@@ -1,4 +1,5 @@
 /** Reads with long answers: they are made in turns, shared, and waited for like all others. */
+
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { LargeReadQueue } from "../../../../core/agent/server/long-reads.ts";
 import type { BlockingOptions, SharedRead } from "../../../../core/api/store.ts";
@@ -6,6 +7,7 @@ import { Catalog } from "../../../../core/catalog/catalog.ts";
 import { utf8 } from "../../../../core/types/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration } from "../../../support/registration.ts";
+import { slowTest } from "../../../support/repetitions.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const rows = 3000;
@@ -104,7 +106,7 @@ describe("QueryCache with large results", () => {
     assert.equal(world.rendered, 100);
   });
 
-  it("QueryCache rejects no large read while 1,500 distinct blocking queries are queued", async () => {
+  slowTest("QueryCache rejects no large read while 1,500 distinct blocking queries are queued", async () => {
     const world = new World();
     function* renderLong() {
       yield;

@@ -1,6 +1,7 @@
 import { createMetrics } from "../../../../adapters/shared/telemetry/metrics.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { slowTest } from "../../../support/repetitions.ts";
 
 describe("RequestAndApplyMetrics", () => {
   const counted = () => {
@@ -26,7 +27,7 @@ describe("RequestAndApplyMetrics", () => {
     );
   });
 
-  it("RequestAndApplyMetrics keeps at most 10,000 counters however many service names are queried", () => {
+  slowTest("RequestAndApplyMetrics keeps at most 10,000 counters however many service names are queried", () => {
     const { store, shown } = counted();
     for (let number = 0; number < 20_000; number++)
       store.onQuery({ kind: "serviceInstances", service: `s${number}`, tags: [`t${number}`] }, false);
