@@ -85,6 +85,7 @@ const rows = [
   { files: /^runtimes\/disk-faults$/, once: "all", everywhere: "long" },
   { files: /^embedded\/embed$/, once: "default", everywhere: "all" },
   { files: /^(?:runtimes|embedded|client)\//, once: "all", everywhere: "all" },
+  { files: /^tutorials\/auto-join$/, once: "all", everywhere: "all" },
   { files: /^tutorials\//, once: "default", everywhere: "all" },
 
   // A simulated history is the same on every runtime, which the tests of determinism prove.
@@ -108,6 +109,8 @@ const rows = [
   },
   // It compiles some hundred schemas, and makes every request of the API.
   { files: /^plugins\/openapi\/answers$/, once: "all", everywhere: "long" },
+  // It tries each fault with the API of each cloud.
+  { files: /^plugins\/auto-join\/cloud\/faults$/, once: "all", everywhere: "long" },
   // It needs dnsmasq.
   { files: /^plugins\/auto-join\/anywhere\/srv-and-dns$/, once: "all", everywhere: "long" },
   ...["plugins/auto-join", "plugins", "core/agent", "core"].map((group) => ({
@@ -154,7 +157,7 @@ const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
 const downloads =
   /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|frameworks)$|^program\/(?:package|plugin-examples)$|docs-site$|workerd$/;
 
-const defaultGates = ["types", "lint", "style", "reference"];
+const defaultGates = ["types", "lint", "style"];
 
 /**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static

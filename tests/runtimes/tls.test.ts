@@ -28,6 +28,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
+import { slowTest } from "../support/repetitions.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
@@ -52,8 +53,8 @@ interface Scene {
   logged(pattern: RegExp): Promise<unknown>;
 }
 
-function scene(name: string, play: (scene: Scene) => Promise<void>): void {
-  it(name, async () => {
+function scene(name: string, play: (scene: Scene) => Promise<void>, declare: typeof slowTest = it): void {
+  declare(name, async () => {
     const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
     const files = await tlsFiles(folder, ours, { role: "server" });
     const [agents, lines]: [AgentHandle[], string[]] = [[], []];
@@ -313,7 +314,11 @@ describe("HTTPS", () => {
     copyFileSync(next.key_file, files.key_file);
     await logged(/A certificate expires soon.*in 9 days/);
     assert.ok(await showsNext());
-    assert.match(await (await agent.fetch("/v1/agent/metrics")).text(), /consul.agent.tls.cert.expiry/);
+    // The response has the last complete interval, which may have ended before the gauge was set.
+    await waitFor(
+      async () => (await agent.fetch("/v1/agent/metrics")).text(),
+      (metrics) => metrics.includes("consul.agent.tls.cert.expiry"),
+    );
   });
 
   scene("a TLS reload does not replace a valid certificate with an expired one", async ({ start, folder, files }) => {
@@ -415,6 +420,7 @@ describe("an agent's certificates", () => {
       const oldId = new x509.AuthorityKeyIdentifierExtension("01");
       await assert.rejects(startBelow([newId], [oldId]), /names another certificate of its CA/);
     },
+    slowTest,
   );
 
   scene(

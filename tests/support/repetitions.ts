@@ -4,7 +4,7 @@
  */
 import { it } from "node:test";
 
-const isDefaultTier = globalThis.process?.env["TEST_TIER"] === "default";
+export const isDefaultTier: boolean = globalThis.process?.env["TEST_TIER"] === "default";
 
 /** The step of a loop over positions. It is odd, so that it meets every alignment. */
 export const stride = isDefaultTier ? 5 : 1;
@@ -15,7 +15,7 @@ export function repetitions(count: number): number {
 }
 
 /**
- * Declares a test that takes seconds, because it has to reach a large limit. `npm test` leaves it
+ * Declares a test that takes seconds, for example to reach a large limit. `npm test` leaves it
  * out, and the larger tiers run it.
  */
 export function slowTest(name: string, body: () => void | Promise<void>): void {

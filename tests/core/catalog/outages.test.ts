@@ -9,6 +9,7 @@ import type { Command, DeregisterCommand } from "../../../core/catalog/model/com
 import type { CheckFields, CheckStatus, ServiceFields } from "../../../core/catalog/model/records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
+import { slowTest } from "../../support/repetitions.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** The instance "web-1" belongs to the service "web". */
@@ -186,11 +187,11 @@ describe("the gauges of services", () => {
     return others.filter((name) => !named.has(`${name} down 1`));
   }
 
-  it("a token with one prefix cannot push other services out of the gauges with thousands of names", async () => {
+  slowTest("a token with one prefix cannot push other services out of the gauges with thousands of names", async () => {
     assert.deepEqual(await displacedBy((at) => `web${at}${["-prod", "--team-a", `-${at}`][at % 3]}`), []);
   });
 
-  it("a namespace cannot push other services out of the gauges with thousands of names", async () => {
+  slowTest("a namespace cannot push other services out of the gauges with thousands of names", async () => {
     assert.deepEqual(await displacedBy((at) => `${["pg", "we", at.toString(36)][at % 3]}${at}-team-a`), []);
   });
 

@@ -107,7 +107,7 @@ describe("LeafCertificates", () => {
     assert.notEqual(new X509Certificate((await waiting).leaf.cert).issuer, new X509Certificate(leaf.cert).issuer);
   });
 
-  it("LeafCertificates serves a burst of services that exceeds csr_max_per_second", async () => {
+  slowTest("LeafCertificates serves a burst of services that exceeds csr_max_per_second", async () => {
     await using agent = await createAgent({ config: { connect: { ...connect, ca_config: { csr_max_per_second: 4 } } } });
     await assert.doesNotReject(
       Promise.all(Array.from({ length: 14 }, (_, at) => connectOf(agent).leafCertificates.read(`s${at}`))),

@@ -1,9 +1,11 @@
 /** The summaries of /v1/internal/ui/ that Consul added after 1.8, for small and large catalogs. */
+
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { singleTurnRowsMax } from "../../../core/limits/work-limits.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
+import { isDefaultTier } from "../../support/repetitions.ts";
 
 const check = (Name: string, ServiceID: string, Status: string) => ({ CheckID: `${Name} ${ServiceID}`, Name, ServiceID, Status });
 const proxy = (of: string, ...upstreams: readonly object[]) => ({
@@ -22,7 +24,7 @@ const shop = [
   },
 ];
 
-for (const padding of [0, singleTurnRowsMax]) {
+for (const padding of isDefaultTier ? [0] : [0, singleTurnRowsMax]) {
   describe(`/v1/internal/ui with ${padding} extra services`, () => {
     let agent: AgentHandle;
     const get = (path: string) => agent.fetch(`/v1/internal/ui/${path}`);
