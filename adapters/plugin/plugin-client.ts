@@ -57,9 +57,11 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
         return await send();
       } catch (error) {
         if (!(error instanceof ConsulError)) throw error;
+        // In a new cluster, the operator can create the token only once the servers run.
+        const isWaitingForToken = isCalledInStart && isUnknownToken(error);
         if (stopping.aborted) {
-          // A call that was still waiting for the cluster has failed only because the plugin stops.
-          const wasWaiting = !isCalledInStop && isTooEarly(error);
+          // A call that was still waiting has failed only because the plugin stops.
+          const wasWaiting = !isCalledInStop && (isTooEarly(error) || isWaitingForToken);
           throw wasWaiting ? disconnectedError() : error;
         }
 
@@ -68,8 +70,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
 
         if (isTooEarly(error)) {
           if (isOverdue) reportWait("is waiting for the cluster", error);
-        } else if (isCalledInStart && isUnknownToken(error)) {
-          // In a new cluster, the operator can create the token only once the servers run.
+        } else if (isWaitingForToken) {
           reportWait("is waiting for its token to be created", error);
         } else throw error;
       }

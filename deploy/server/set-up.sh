@@ -5,7 +5,7 @@ if [ "$(stat -c %G /etc/consul.d)" = root ]; then
   chmod 0750 /etc/consul.d
 fi
 # The unit would create it at the first start, but `consul validate` looks for it before that.
-[ -e /var/log/consul ] || install -d -o consul -g consul -m 0750 /var/log/consul
+[ -e /var/log/consul ] || [ -L /var/log/consul ] || install -d -o consul -g consul -m 0750 /var/log/consul
 # Nothing is started here: a new agent has no cluster yet, and servers must restart one by one.
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload

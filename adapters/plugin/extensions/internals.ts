@@ -55,8 +55,9 @@ function guardHooks({ internals: { hooks }, status }: PluginScope): Hooks {
           void status.guard(reason, () => changed); // it may be a promise that rejects
           throw new Error("a filter must return the whole value, and must not be async");
         } catch (error) {
-          // A filter refuses a value by throwing an AgentError.
-          if (error instanceof AgentError) throw error;
+          // A filter refuses a value by throwing an AgentError. A refusal must never be ignored, so
+          // the name decides: `instanceof` would miss the class of an older copy of the package.
+          if (error instanceof Error && error.name === "AgentError") throw new AgentError((error as AgentError).code, error);
           status.reportError(reason, error);
           return value;
         }

@@ -240,7 +240,8 @@ export class MemoryBudget {
     }
     const grown = this.#grown / this.#least;
     const hasGrownEnough = live < fullShare && live + grown >= fullShare && grown >= stepShare;
-    const mayHaveBecomeFull = hasGrownEnough && (share >= fullShare || isStale);
+    // The figure is stale again right after each collection, so these collections are spaced out.
+    const mayHaveBecomeFull = hasGrownEnough && (share >= fullShare || (isStale && this.#mayCollect()));
     const hasMuchGarbage = share >= collectionShare && share - live >= warningShare;
     const needsCollection = mayHaveBecomeFull || (hasMuchGarbage && this.#mayCollect());
     if (!needsCollection) return share;

@@ -58,7 +58,8 @@ export async function checkIdentity(
 
   if (settings.address === undefined)
     notChecked("whether the server keeps its address. Pass bind_addr or advertise_addr with -config-dir or -hcl");
-  else if (self === undefined) notChecked("whether the server keeps its address, because the snapshot does not list this server");
+  else if (self === undefined)
+    notChecked("whether the server keeps its address, because this server was not found in the snapshot");
   else if (self.address !== settings.address)
     reasons.push(
       `This server's address is ${self.address} in the snapshot, but ${settings.address} in its configuration. Do not change the address until the migration is complete. If you set the address with a flag of the agent, pass that setting to this command with -hcl`,

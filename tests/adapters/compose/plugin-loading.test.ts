@@ -343,8 +343,8 @@ describe("a faulty plugin", () => {
   });
 
   it("a plugin's filter refuses a value with an AgentError, also one from another copy of the package", async () => {
-    const otherCopy = `class AgentError extends Error { constructor(code, { message }) { super(message); this.code = code } }
-      AgentError.prototype[Symbol.for("proconsul.AgentError")] = true;`;
+    const otherCopy =
+      'class AgentError extends Error { name = "AgentError"; constructor(code, { message }) { super(message); this.code = code } }';
     const filter = 'hooks.onFilter("registerService", () => { throw new AgentError("bad-request", { message: "no owner" }) })';
     for (const head of ['import { AgentError } from "proconsul/unstable";', otherCopy]) {
       await using folder = folderWith({

@@ -126,6 +126,21 @@ describe("a plugin's client", () => {
     assert.equal(await code, "closed");
   });
 
+  it("a call in a plugin's start that waits for its token rejects with `closed` when the plugin stops", async () => {
+    let code: Promise<unknown> | undefined;
+    const { api, start, stop, pass } = await hosted(({ consul }) => ({
+      async start() {
+        code = consul.kv.put("a", "b").catch(({ code }) => code);
+        await code;
+      },
+    }));
+    api.respond = () => new Response(unknownToken, { status: 403 });
+    await start();
+    await pass(100);
+    await stop();
+    assert.equal(await code, "closed");
+  });
+
   it("a plugin's client rejects a call beyond 4,096 in progress, and does not count finished ones", async () => {
     const { clock, context, start, pass } = await hosted(() => {});
     await start();

@@ -27,7 +27,7 @@ const web = (status: string, output: string) =>
  * `updatesAtCollection`, the runtime reports what was in use after its last collection, as Bun
  * does.
  */
-function server({ updatesAtCollection = false } = {}) {
+function server({ updatesAtCollection = false, collectionMillis = 0 } = {}) {
   const state = { live: 10, garbage: 0, log: 0, connections: 0, overcharged: 0, now: 0, collections: 0, youngCollections: 0 };
   const levels: string[] = [];
   const catalog = new Catalog();
@@ -39,6 +39,7 @@ function server({ updatesAtCollection = false } = {}) {
   const collect = () => {
     state.garbage = 0;
     state.collections++;
+    state.now += collectionMillis;
     bytesAtCollection = usedBytes();
   };
   const budget = new MemoryBudget({
@@ -152,6 +153,16 @@ describe("MemoryBudget", () => {
     };
     assert.throws(fill, { code: "insufficient-memory" });
     assert.equal(state.live, 85);
+  });
+
+  it("MemoryBudget does not collect garbage for every large write while the runtime's figure is stale", () => {
+    const { state, budget, collect, tickAfter } = server({ updatesAtCollection: true, collectionMillis: 100 });
+    state.live = 80;
+    collect();
+    tickAfter(2000);
+    state.collections = 0;
+    for (let key = 0; key < 100; key++, state.now += 10) budget.admit(put(`${key}`, ""), mebibyte);
+    assert.equal(state.collections, 1);
   });
 
   it("MemoryBudget evicts cached entries instead of rejecting a write, and keeps them while there is room", () => {
