@@ -173,7 +173,7 @@ describe("whether a snapshot belongs to the server's cluster", () => {
     const migration = { config: { readReplica: true }, address: "10.0.0.9:8300", meta: { servers: serversOf("b", "c") } };
     assert.match(
       assertAccepted(await server.migrate(migration)),
-      /^Note: this server was removed.*\nNot checked: .*does not list/,
+      /^Note: this server was removed.*\nNot checked: .*was not found/,
     );
     assert.deepEqual(server.probedAddresses, ["10.0.0.1:8300"]);
     assert.doesNotMatch((await new StoppedServer(ofConsul(), { "node-id": "x" }).migrate()).output, /Note:/);
