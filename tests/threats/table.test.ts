@@ -19,7 +19,7 @@ describe("the table of the threat model", () => {
   it("threat-model.md cites only tests that exist", () => {
     for (const [, , file, name] of tests)
       assert.ok(
-        ["it", "step"].some((call) => read(file!).includes(`${call}("${name}",`)),
+        ["it", "slowTest", "step"].some((call) => read(file!).includes(`${call}("${name}",`)),
         `${file} has no test "${name}"`,
       );
   });
