@@ -231,8 +231,11 @@ export class MemoryBudget {
     const isStale = this.#reportedBytes === previousBytes;
     const share = shareOf(used, this.#budget);
     const live = shareOf(this.#live, this.#budget);
-    const isLow = share < warningShare && (!isStale || live < warningShare);
-    if (isLow || (!isStale && share <= live)) {
+    const isFarFromLimit = share < warningShare && live < warningShare;
+    const isLow = share < warningShare || share <= live;
+    // A stale figure is accepted only far from the limit, to avoid forcing collections there.
+    const isAccepted = isStale ? isFarFromLimit : isLow;
+    if (isAccepted) {
       this.#live = used;
       this.#isProcessFull &&= share >= warningShare;
       this.#grown = 0;
