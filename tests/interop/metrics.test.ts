@@ -283,13 +283,15 @@ describe("metrics of three servers and a client, compared with Consul", { skip }
   for (const role of roles) {
     it(`a ${role} emits every metric that a Consul 1.8.7 ${role} always emits, with the same type and labels`, () => {
       assert.deepEqual(ours.missing(role), []);
+      // Consul is the control: it shows that the workload produces the listed metrics.
       const unseen = real.missing(role);
-      assert.ok(
-        expected[role].length > 50 && unseen.length < expected[role].length / 10,
-        `the real one was seen at work: ${unseen}`,
-      );
+      assert.ok(unseen.length < expected[role].length / 10, `Consul did not emit these listed metrics: ${unseen}`);
     });
   }
+
+  it("every metric in metric-names.txt is expected of a server or a client", () => {
+    assert.deepEqual([...expected.server, ...expected.client], listed.match(/^(?:Counters|Gauges|Samples) .*$/gm));
+  });
 
   it("every metric that Consul 1.8.7 emits under a workload exists in Proconsul or is a listed difference", () => {
     const isOurs = (shown: string): boolean => known.has(shown) || roles.some((role) => ours.names[role].has(shown));
