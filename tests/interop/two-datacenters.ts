@@ -110,8 +110,11 @@ class Datacenter {
     for (const each of numbers) edit("tls.hcl", addressOf("dc1", each), addressOf(this.name, each));
     if (!isOurs || !isPrimary) edit("acl.hcl", /issue_agent_tokens.*/g, "");
     if (!isPrimary) edit("acl.hcl", /initial_management.*/g, "");
-    // Consul 1.8 knows only the older name.
-    if (!isOurs) edit("acl.hcl", "initial_management", "master");
+    if (!isOurs) {
+      // Consul 1.8 knows only the older names.
+      edit("acl.hcl", "initial_management", "master");
+      edit("acl.hcl", "agent_recovery", "agent_master");
+    }
     const ofSecondary = {
       cert_file: join(this.#folder, "dc2-server-consul-0.pem"),
       key_file: join(this.#folder, "dc2-server-consul-0-key.pem"),
