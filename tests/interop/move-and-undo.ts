@@ -248,7 +248,8 @@ function testOutdatedLogs(consul: string): void {
     );
     assert.equal(leader, `${network}.1:8300`);
     // Consul 1.8 cannot replace the outdated entries of the third server, so the second is needed.
-    await stop(3);
+    // The third is killed, because SIGTERM hangs Consul 1.8 while it installs a snapshot.
+    await agent(3).stop();
     await start(consul, 2);
     await expectAllKeys();
   });

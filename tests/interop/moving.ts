@@ -2,10 +2,11 @@
 import { spawn } from "node:child_process";
 import { assert } from "../support/harness.ts";
 import { consulPath, RunningAgent } from "../support/program.ts";
+import { withWaitLimit } from "../support/wait-limit.ts";
 
 export async function terminate(server: RunningAgent): Promise<void> {
   server.signal("SIGTERM");
-  await server.ended();
+  await withWaitLimit(server.ended(), () => `the agent did not exit after SIGTERM:\n${server.output}`);
 }
 
 /** Takes the quorum away while `consul migrate save` watches the leader, then stops that too. */
