@@ -5,7 +5,7 @@ import { RpcClient } from "../../core/rpc/client.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { assert, type Cleanup } from "../support/harness.ts";
 import { fc } from "../support/property.ts";
-import { waitLimit } from "../support/wait-limit.ts";
+import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { type Cluster, dial, gossipKey, manage, runtime, startCluster } from "./cluster.ts";
 import { alteredCopies, type Request, requestsFor } from "./requests.ts";
 import { type Change, changesBetween, type Row } from "./rows.ts";
@@ -147,9 +147,21 @@ const writes = /^(?:PUT|POST|DELETE) |\.(?:Apply|Register|Deregister|Delete|Upda
 /** These list what the caller was denied so far, so its own requests change them. */
 const ownDenials = /acl.(?:suggest|denials)/i;
 
+/**
+ * For some seconds after a join, a server lists the other agents' warnings as pending. The end of
+ * that time would change a response, although no hidden row has.
+ */
+async function waitForWarningReports({ server }: Cluster): Promise<void> {
+  await waitFor(
+    () => manage(server, "GET agent/members/warnings"),
+    ({ Pending }) => Pending.length === 0,
+  );
+}
+
 /** Asks the same with and without the rows that the attacker may not read. */
 export async function learnsNothingHidden(test: Cleanup, attacker: Attacker): Promise<void> {
-  const { operations, requests, send, unreadable } = await begin(test, attacker);
+  const { cluster, operations, requests, send, unreadable } = await begin(test, attacker);
+  await waitForWarningReports(cluster);
   const reads = operations.filter((operation) => !writes.test(operation) && !ownDenials.test(operation));
   const requested = fc.sample(requests(reads), 8).flat();
   const responses: Reply[] = [];
