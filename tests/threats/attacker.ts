@@ -148,8 +148,8 @@ const writes = /^(?:PUT|POST|DELETE) |\.(?:Apply|Register|Deregister|Delete|Upda
 const ownDenials = /acl.(?:suggest|denials)/i;
 
 /**
- * For some seconds after a join, a server lists the other agents' warnings as pending. The end of
- * that time would change a response, although no hidden row has.
+ * For some seconds after a join, a server lists the other agents' warnings as pending. If that time
+ * ended between two compared responses, the test would mistake the difference for a leak.
  */
 async function waitForWarningReports({ server }: Cluster): Promise<void> {
   await waitFor(
