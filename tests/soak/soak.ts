@@ -4,13 +4,21 @@
  *   run.ts ─► workload.ts ─► client.ts ─► cluster.ts
  *      └────► records.ts ─► report.ts ─► growth.ts, heap-snapshots.ts, plot.ts
  */
-import { mkdirSync, readdirSync } from "node:fs";
+import { accessSync, constants, mkdirSync, readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../core/types/errors.ts";
 import { root } from "../support/system.ts";
 import { reportRun } from "./report.ts";
 import { runSoak } from "./run.ts";
+
+function requireExecutable(path: string): void {
+  try {
+    accessSync(path, constants.X_OK);
+  } catch (error) {
+    throw new Error(`--executable must name a file that can be run, such as the "consul" of a release: ${messageOf(error)}`);
+  }
+}
 
 async function main(): Promise<boolean> {
   const { values } = parseArgs({
@@ -32,6 +40,7 @@ async function main(): Promise<boolean> {
     if (!Number.isInteger(heapSnapshots) || heapSnapshots < 0 || heapSnapshots > minutes)
       throw new Error("--heap-snapshots must be a whole number, and at most --minutes");
     const executable = values.executable === undefined ? undefined : resolve(values.executable);
+    if (executable !== undefined) requireExecutable(executable);
     mkdirSync(folder, { recursive: true });
     if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty; give --output a new folder`);
     console.log(`The samples, failures, logs and the plot of this run go to ${folder}\n`);
