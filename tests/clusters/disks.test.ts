@@ -311,8 +311,7 @@ describe("a single server", () => {
       };
       const before = await start();
       assert.equal((await request(before.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
-      before.signal("SIGTERM");
-      await before.ended();
+      await before.terminate();
       await disk.fill(0, exhaustion);
       const agent = await start();
       assert.deepEqual(await lookUp(agent, "db.service.consul"), ["10.1.2.3"]);
@@ -325,8 +324,7 @@ describe("a single server", () => {
       const second = await run(consulPath, ["agent", ...args]);
       assert.match(second.stdout + second.stderr, /The data directory is in use/);
       await exhaust(agent, agent, disk, agent.output.length);
-      agent.signal("SIGTERM");
-      await agent.ended();
+      await agent.terminate();
       assert.match(agent.output, /Exit code/);
     });
 });
@@ -349,8 +347,7 @@ describe("a client agent", () => {
         agent.request("PUT", "/v1/agent/service/register", JSON.stringify({ Name, Address: "10.1.2.3", Check: { TTL: "1h" } }));
       const first = await start();
       assert.equal((await register(first, "db")).status, 200);
-      first.signal("SIGTERM");
-      await first.ended();
+      await first.terminate();
       await disk.fill(0, exhaustion);
 
       const client = await start();

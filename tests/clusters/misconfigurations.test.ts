@@ -518,8 +518,7 @@ it("no agent of a secure cluster lists a warning during its start and a rolling 
   const agents = [...cluster.servers, client.agent];
 
   for (const [at, server] of cluster.servers.entries()) {
-    server.signal("SIGTERM");
-    await server.ended();
+    await server.terminate();
     const again = await cluster.start(at + 1, join(cluster.folder, `s${at + 1}`), ["-config-dir=."], running);
     agents.push(again);
     await waitFor(

@@ -126,8 +126,7 @@ describe("scheduled snapshots in a folder", () => {
     for (const [at, old] of servers.entries()) {
       const node = `s${at + 1}`;
       const address = `${network}.${at + 11}`;
-      old.signal("SIGTERM");
-      await old.ended();
+      await old.terminate();
       const joining = [`-retry-join=${network}.${at === 0 ? 2 : 11}`, "-retry-interval=1s"];
       const moved = await start({
         address,

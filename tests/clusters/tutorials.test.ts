@@ -187,8 +187,7 @@ describe("manual bootstrap of three servers", () => {
   });
 
   it("a cluster keeps working while its bootstrap server is stopped and restarted without -bootstrap", async () => {
-    at(0).signal("SIGTERM");
-    await at(0).ended();
+    await at(0).terminate();
     await until<string>(at(1), "/v1/status/leader", (leader) => leader !== "" && leader !== `${at(0).address}:8300`);
     await at(1).retryConsul(["kv", "put", "alone", "two"]);
     servers[0] = await start(1);

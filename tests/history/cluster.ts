@@ -165,8 +165,7 @@ export class Node {
   async stopForUpgrade(): Promise<void> {
     this.#isRunning = false;
     this.#path = pathOf(this.#options);
-    this.agent.signal("SIGTERM");
-    await this.agent.ended();
+    await this.agent.terminate();
   }
 
   #boot(): AbortController {

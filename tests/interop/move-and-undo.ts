@@ -6,7 +6,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { stopAndSave, terminate } from "./moving.ts";
+import { stopAndSave } from "./moving.ts";
 
 const network = `${(await ownPortRange()).network}.13`;
 const folder = temporaryFolder();
@@ -36,7 +36,7 @@ async function start(command: string, ...hosts: number[]): Promise<void> {
   await Promise.all(hosts.map(async (at) => agents.set(at, await RunningAgent.start(options(at)))));
 }
 
-const stop = (...hosts: number[]) => Promise.all(hosts.map((at) => terminate(agent(at))));
+const stop = (...hosts: number[]) => Promise.all(hosts.map((at) => agent(at).terminate()));
 const save = () => stopAndSave([agent(1), agent(2)], file);
 
 async function migrate(verb: string, ...hosts: number[]): Promise<void> {

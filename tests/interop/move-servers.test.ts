@@ -12,7 +12,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { stopAndSave, terminate } from "./moving.ts";
+import { stopAndSave } from "./moving.ts";
 import { findPeer } from "./peers.ts";
 
 const found = findPeer("consul");
@@ -232,7 +232,7 @@ describe("migration of a Consul cluster's servers under load", { skip }, () => {
     const s4 = await startServer(consulPath, "s4", 4);
     await votersAre(1, 2, 3, 4);
     await Promise.all([s3.consul(["leave"]), s3.ended()]);
-    await terminate(s2);
+    await s2.terminate();
     servers = [s1, await startServer(consulPath, "s2", 5), s4];
     await votersAre(1, 4, 5);
     // A moved server votes before gossip accepts its address, and only members get the new key.

@@ -2,12 +2,6 @@
 import { spawn } from "node:child_process";
 import { assert } from "../support/harness.ts";
 import { consulPath, RunningAgent } from "../support/program.ts";
-import { withWaitLimit } from "../support/wait-limit.ts";
-
-export async function terminate(server: RunningAgent): Promise<void> {
-  server.signal("SIGTERM");
-  await withWaitLimit(server.ended(), () => `the agent did not exit after SIGTERM:\n${server.output}`);
-}
 
 /** Takes the quorum away while `consul migrate save` watches the leader, then stops that too. */
 export async function stopAndSave(servers: readonly RunningAgent[], file: string, flags: readonly string[] = []): Promise<void> {
@@ -17,7 +11,7 @@ export async function stopAndSave(servers: readonly RunningAgent[], file: string
   const args = ["migrate", "save", `-http-addr=${leader.address}:8500`, ...flags, file];
   const saving = new RunningAgent(spawn(consulPath, args), leader.ports);
   await Promise.race([saving.said(/Stop all other servers now/), saving.ended()]);
-  await Promise.all(others.map(terminate));
+  await Promise.all(others.map((server) => server.terminate()));
   assert.equal((await saving.ended()).code, 0, saving.output);
-  await terminate(leader);
+  await leader.terminate();
 }

@@ -196,8 +196,7 @@ describe("the examples of plugins in the npm package", () => {
       (value) => value !== first,
     );
 
-    beating.signal("SIGTERM");
-    await beating.ended();
+    await beating.terminate();
     assert.equal(await consul.kv.get("heartbeat/beating"), undefined, beating.output);
   });
 });

@@ -42,8 +42,7 @@ describe("consul agent -server -bootstrap -data-dir", () => {
       "/v1/agent/service/register",
       JSON.stringify({ Name: "kept", Port: 1, Check: { TTL: "1h", Status: "passing" } }),
     );
-    agent.signal("SIGTERM");
-    await agent.ended();
+    await agent.terminate();
     await restart();
     assert.equal(await id(), first);
     assert.ok("kept" in ((await agent.json("/v1/agent/services")) as object));

@@ -159,8 +159,7 @@ export class Group {
   /** Ends a server in an orderly way, without leaving the group. */
   async terminate(server: Server): Promise<void> {
     server.state = "ended";
-    server.agent.signal("SIGTERM");
-    await server.agent.ended();
+    await server.agent.terminate();
   }
 
   pause(server: Server): void {

@@ -205,6 +205,12 @@ export class RunningAgent {
     return this.#exit;
   }
 
+  /** Sends SIGTERM, and resolves when the agent has exited. Fails if that takes too long. */
+  async terminate(): Promise<void> {
+    this.signal("SIGTERM");
+    await withWaitLimit(this.#exit, () => `the agent did not exit after SIGTERM:\n${this.#output}`);
+  }
+
   async stop(): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#exit;
