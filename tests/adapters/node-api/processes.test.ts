@@ -5,7 +5,7 @@ import { createProcesses } from "../../../adapters/node-api/processes/processes.
 import { ExhaustionRetrier } from "../../../adapters/node-api/system/resource-exhaustion.ts";
 import { text } from "../../../core/types/bytes.ts";
 import { script } from "../../support/child-script.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -98,16 +98,20 @@ it("LeftoverOutputs closes only the oldest output when it has too many, and does
   );
 });
 
-const hasPipes = process.platform === "linux";
+const withoutPipes = "only Linux needs and gets real pipes";
 
-it("processes.run uses the runtime's own streams if the shell does not provide a pipe in time", { skip: !hasPipes }, async () => {
-  const clock = new VirtualClock();
-  const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
-  // With the shell's pipe, both outputs would be the same file.
-  const argv = ["/bin/sh", "-c", "test /dev/stdout -ef /dev/stderr || echo separate"] as const;
-  const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
-  // No I/O happens before the timer fires.
-  await clock.advance(5_000);
-  const result = await running;
-  assert.equal(result.kind === "exited" && text(result.output), "separate\n");
-});
+itExceptOn(
+  { win32: withoutPipes, darwin: withoutPipes },
+  "processes.run uses the runtime's own streams if the shell does not provide a pipe in time",
+  async () => {
+    const clock = new VirtualClock();
+    const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
+    // With the shell's pipe, both outputs would be the same file.
+    const argv = ["/bin/sh", "-c", "test /dev/stdout -ef /dev/stderr || echo separate"] as const;
+    const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
+    // No I/O happens before the timer fires.
+    await clock.advance(5_000);
+    const result = await running;
+    assert.equal(result.kind === "exited" && text(result.output), "separate\n");
+  },
+);
