@@ -1,6 +1,6 @@
 import type { ByteStream, StreamListener } from "../../core/ports/streams.ts";
 import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
-import { assert, describe } from "../support/harness.ts";
+import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { ample, claim, deferred, pattern, rejection, type Subject } from "./subject.ts";
 
 export async function readAll(stream: Pick<ByteStream, "read">): Promise<Bytes> {
@@ -156,4 +156,24 @@ export function streamsContract(subject: Subject<"streams">): void {
       await (await streams.listen(listener.local, () => {})).close();
     });
   });
+}
+
+/** For a real network. The simulator lets a host listen on any address. */
+export function unavailableAddressContract(subject: Subject<"streams">): void {
+  const { streams } = subject.runtime;
+
+  claim(subject, `Streams.listen of ${subject.name} reports an address that the machine does not have`, async () => {
+    const error = await rejection(streams.listen({ host: "192.0.2.1", port: 8300 }, () => {}));
+    assert.equal(error.message, "listen tcp 192.0.2.1:8300: bind: cannot assign requested address");
+  });
+
+  const otherError = "the error is that of Linux";
+  itExceptOn(
+    { win32: otherError, darwin: otherError },
+    `Streams.listen of ${subject.name} reports a link-local address without a zone as invalid`,
+    async () => {
+      const error = await rejection(streams.listen({ host: "fe80::1", port: 8300 }, () => {}));
+      assert.equal(error.message, "listen tcp [fe80::1]:8300: bind: invalid argument");
+    },
+  );
 }

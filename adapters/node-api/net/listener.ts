@@ -2,7 +2,7 @@ import type { ListenOptions, Server, Socket } from "node:net";
 import type { UnixSocketPermissions } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { AgentError } from "../../../core/types/errors.ts";
-import { connectionErrorCode, socketErrorText } from "../system/go-errors.ts";
+import { connectionErrorCode, errnoOf, socketErrorText } from "../system/go-errors.ts";
 import { requireNetPermission } from "../system/permissions.ts";
 import { openSafeName } from "../system/safe-path.ts";
 
@@ -56,9 +56,19 @@ async function bindToPath(server: Server, at: { readonly path: string }): Promis
   server.once("close", name.close);
 }
 
+/** The IPv6 addresses for which the system itself can answer a TCP bind with EINVAL. */
+const linkLocalOrMulticast = /^(fe[89ab]|ff[0-9a-f])[0-9a-f]:/i;
+
+/** Deno reports EINVAL instead of EADDRNOTAVAIL for an address that the machine does not have. */
+function systemErrorOf(at: ListenTarget, error: unknown): unknown {
+  const isMisreported = "host" in at && errnoOf(error) === "EINVAL" && !linkLocalOrMulticast.test(at.host);
+  return isMisreported ? { code: "EADDRNOTAVAIL" } : error;
+}
+
 function bindFailed(at: ListenTarget, cause: unknown): AgentError {
   const described = "path" in at ? `listen unix ${at.path}` : `listen tcp ${formatAddress(at)}`;
-  return new AgentError(connectionErrorCode(cause), { message: `${described}: bind: ${socketErrorText(cause, at)}`, cause });
+  const reason = socketErrorText(systemErrorOf(at, cause), at);
+  return new AgentError(connectionErrorCode(cause), { message: `${described}: bind: ${reason}`, cause });
 }
 
 function bind(server: Server, at: ListenTarget, options: ListenOptions): Promise<void> {
