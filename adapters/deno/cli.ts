@@ -1,7 +1,8 @@
 /** `proconsul/cli` on Deno. */
 import { runProgram } from "../compose/main.ts";
 import type { RunConsulOptions } from "../compose/program.ts";
-import { readOptionalText, requestPermission } from "../node-api/system/permissions.ts";
+import { keepIgnoringHangups } from "../node-api/host/nohup.ts";
+import { requestPermission } from "../node-api/system/permissions.ts";
 import { closeDebuggerAtSignal } from "./debugger.ts";
 import { createRuntime } from "./runtime.ts";
 
@@ -18,14 +19,4 @@ export async function runConsul(options?: RunConsulOptions): Promise<void> {
   keepIgnoringHangups();
   if (process.platform !== "win32") closeDebuggerAtSignal();
   await runProgram(createRuntime({ gated: true }), options);
-}
-
-/**
- * `nohup` makes a process ignore SIGHUP, but Deno resets that when the first signal listener is
- * added. Only Linux shows which signals are ignored.
- */
-function keepIgnoringHangups(): void {
-  // SIGHUP is the lowest bit of this hexadecimal mask.
-  const isIgnored = /^SigIgn:.*[13579bdf]$/m.test(readOptionalText("/proc/self/status") ?? "");
-  if (isIgnored) process.on("SIGHUP", () => {});
 }

@@ -1,6 +1,8 @@
 /** Commands in a pseudo-terminal, under an interactive shell. */
+import { copyFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { assert, it } from "../support/harness.ts";
-import { consulPath } from "../support/program.ts";
+import { consulPath, root, run, runtimeCommand, temporaryFolder } from "../support/program.ts";
 import { missingTerminal, openTerminal } from "../support/terminal.ts";
 
 it("commands in the background do not reset the terminal's mode when they exit", { skip: missingTerminal() }, async (test) => {
@@ -45,3 +47,13 @@ it("`nohup consul watch` survives SIGHUP, except on Node, which resets ignored s
   // 129 means that SIGHUP has ended it. docs/reference/differences.md states this limit.
   assert.equal(printed, isOnNode ? "129\n" : "0\n");
 });
+
+if (process.env["CONSUL_RUNTIME"] === "deno")
+  it("`nohup consul` on Deno ignores SIGHUP before it loads the program, which can take long", async () => {
+    const folder = temporaryFolder();
+    const launcher = join(folder, "consul.cjs");
+    copyFileSync(join(root, "dist/consul.cjs"), launcher);
+    writeFileSync(join(folder, "consul-deno.mjs"), 'console.log(String(process.listenerCount("SIGHUP")));');
+
+    assert.equal((await run("nohup", [...runtimeCommand(), launcher])).stdout, "1\n");
+  });

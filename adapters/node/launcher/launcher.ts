@@ -3,6 +3,7 @@
  * been started. A line "#!" cannot pass flags on every system, so a command that needs flags of
  * Node starts Node again.
  */
+import { keepIgnoringHangups } from "../../node-api/host/nohup.ts";
 import { requireValidEncoding } from "../../node-api/host/start-encoding.ts";
 import { isLongRunning } from "./long-running.ts";
 import { exitWithParent, replaceProcess } from "./replace-process.mjs";
@@ -13,6 +14,8 @@ const descriptorPath = /\/(?:dev|proc\/self)\/fd\//;
 const runtime = runtimeName();
 const args = process.argv.slice(2);
 
+// On a busy machine, it would be too late for this once the program has been loaded.
+if (runtime === "deno") keepIgnoringHangups();
 exitWithParent();
 // scripts/consul has set this variable only for Deno's own start.
 if (process.env["DENO_NO_UPDATE_CHECK"] === "set by scripts/consul") delete process.env["DENO_NO_UPDATE_CHECK"];
