@@ -111,7 +111,8 @@ describe("the life cycle of a plugin", () => {
           context.addRoute({ path: "/v1/half", handler: ok });
           return setup(context);
         },
-        { overrides: skipDelays(15_000) },
+        // A short timeout could expire before the other setups have failed by themselves.
+        { overrides: setup === never ? skipDelays(15_000) : [] },
       );
       assert.equal(statusOf(agent).state, "failed");
       assert.match(statusOf(agent).lastError!.message, message);
