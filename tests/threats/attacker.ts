@@ -1,7 +1,10 @@
 /** The two properties that hold for every caller of the HTTP API and of the RPC methods. */
 import { Fields } from "../../core/codec/fields.ts";
 import { type Encodable, isMap, type Value } from "../../core/codec/msgpack.ts";
+import type { ValueReader } from "../../core/codec/value-stream.ts";
+import { decodeEvents, subscribeMethod } from "../../core/endpoints/subscribe.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
+import { readDecodedBody, readStreamedReplies } from "../../core/rpc/codec.ts";
 import { messageOf } from "../../core/types/errors.ts";
 import { assert, type Cleanup } from "../support/harness.ts";
 import { fc } from "../support/property.ts";
@@ -54,10 +57,12 @@ async function begin(test: Cleanup, attacker: Attacker) {
       return { isOk: response.ok, text: `${response.status} ${await response.text()}` };
     }
     const args = { ...(body as object), Datacenter: "dc1", Token: token } as Encodable;
+    const isSubscription = operation === subscribeMethod;
     // Further replies of a subscription would be taken for those of the next call.
-    const caller = operation.endsWith(".Subscribe") ? connect() : rpc;
+    const caller = isSubscription ? connect() : rpc;
+    const readBody = isSubscription ? readSnapshot : readDecodedBody;
     return caller
-      .call(cluster.address, operation, args, { timeout: waitLimit })
+      .receive(cluster.address, operation, args, readBody, { timeout: waitLimit })
       .then((reply) => ({ isOk: true, text: JSON.stringify(reply, readable) }))
       .catch((error) => ({ isOk: false, text: messageOf(error) }))
       .finally(() => caller !== rpc && caller.close());
@@ -75,6 +80,25 @@ async function begin(test: Cleanup, attacker: Attacker) {
       return response;
     },
   };
+}
+
+/**
+ * Reads the whole snapshot of a subscription, and joins its replies into one. The server starts a
+ * new reply whenever it yields to other work, so the content of a single reply depends on timing.
+ */
+async function readSnapshot(reader: ValueReader): Promise<Value> {
+  const joined = new Map<string, Value>();
+  const changes: Value[] = [];
+  await readStreamedReplies(reader, async (reply) => {
+    const fields = new Fields(reply);
+    for (const [name, value] of fields.map) joined.set(name, value);
+    changes.push(...fields.list("Changes"));
+
+    const events = decodeEvents(reply);
+    const isClosed = typeof events === "string";
+    return !isClosed && events.index === 0;
+  });
+  return joined.set("Changes", changes);
 }
 
 function readable(_key: string, value: unknown): unknown {
