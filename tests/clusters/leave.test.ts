@@ -46,8 +46,7 @@ describe("the only server of a datacenter with a client", () => {
   });
 
   it("SIGTERM with leave_on_terminate stops a client's only server without leaving, and keeps its data", async () => {
-    server.signal("SIGTERM");
-    assert.deepEqual(await server.ended(), { code: 1, signal: null });
+    assert.deepEqual(await server.terminate(), { code: 1, signal: null });
     assert.match(server.output, /Shutting down without leaving: reason="Not leaving: this is the only voter/);
     server = await startServer();
     assert.equal((await server.request("GET", "/v1/kv/still?raw")).body, "here");

@@ -39,6 +39,5 @@ it("a client agent serves stale DNS answers while its server is paused or killed
     () => client.dig("web.service.consul").then(() => client.json("/v1/agent/metrics") as Promise<Metrics>),
     ({ Counters }) => Counters.some(({ Name }) => Name === "consul.dns.stale_answers"),
   );
-  client.signal("SIGTERM");
-  assert.equal((await client.ended()).signal, null);
+  assert.equal((await client.terminate()).signal, null);
 });

@@ -205,10 +205,10 @@ export class RunningAgent {
     return this.#exit;
   }
 
-  /** Sends SIGTERM, and resolves when the agent has exited. Fails if that takes too long. */
-  async terminate(): Promise<void> {
+  /** Sends SIGTERM, and resolves with the agent's exit status. Fails if that takes too long. */
+  terminate(): ReturnType<RunningAgent["ended"]> {
     this.signal("SIGTERM");
-    await withWaitLimit(this.#exit, () => `the agent did not exit after SIGTERM:\n${this.#output}`);
+    return withWaitLimit(this.#exit, () => `the agent did not exit after SIGTERM:\n${this.#output}`);
   }
 
   async stop(): Promise<void> {
