@@ -16,6 +16,7 @@ export async function runConsul(options?: RunConsulOptions): Promise<void> {
     console.error("consul: Requires env access to read CONSUL_HTTP_ADDR and other settings, run again with the --allow-env flag");
     process.exit(1);
   }
+  // The launcher has done this already, but a custom program starts without the launcher.
   keepIgnoringHangups();
   if (process.platform !== "win32") closeDebuggerAtSignal();
   await runProgram(createRuntime({ gated: true }), options);

@@ -14,7 +14,7 @@ const descriptorPath = /\/(?:dev|proc\/self)\/fd\//;
 const runtime = runtimeName();
 const args = process.argv.slice(2);
 
-// On a busy machine, it would be too late for this once the program has been loaded.
+// Deno resets an ignored SIGHUP after about 500 ms, and loading the program can take longer.
 if (runtime === "deno") keepIgnoringHangups();
 exitWithParent();
 // scripts/consul has set this variable only for Deno's own start.
