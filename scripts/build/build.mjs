@@ -83,6 +83,8 @@ const { metafile } = await build({
 });
 for (const file of Object.keys(metafile.outputs)) if (file.endsWith(".mjs")) annotate(file);
 // Jest, and Node before 20.19, cannot `require` an ES module. Jest also refuses `import()`.
+// An agent does not need these bundles, but they take only about a tenth of the build's time.
+// Leaving them out would need a second kind of build, with its own check for changed sources.
 const commonJs = {
   format: "cjs",
   outExtension: { ".js": ".cjs" },
