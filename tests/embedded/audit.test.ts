@@ -325,14 +325,17 @@ describe("the life cycle of the audit log", () => {
 
   it("while the audit log cannot be written, writes succeed, and the agent counts the entries and warns", async () => {
     const log = createLog();
-    await using agent = await createAgent({ listen: "none", log() {}, config: log.config });
+    const telemetry = { prometheus_retention_time: "1h" };
+    await using agent = await createAgent({ listen: "none", log() {}, config: { ...log.config, telemetry } });
     rmSync(dirname(log.path), { recursive: true });
     writeFileSync(dirname(log.path), "a file instead of a directory");
     for (const key of ["a", "b"]) assert.equal(await send(agent, `PUT /v1/kv/${key}`), true);
 
+    // Both writes must have failed before the path is repaired, because a failure also drops the
+    // entries that were queued meanwhile. Only the Prometheus format shows a counter's total.
     await waitFor(
-      () => send(agent, "GET /v1/agent/metrics"),
-      ({ Counters }) => Counters.some(({ Name, Sum }: Json) => Name === "consul.audit.dropped" && Sum > 0),
+      () => send(agent, "GET /v1/agent/metrics?format=prometheus"),
+      (metrics) => metrics.includes("\nconsul_audit_dropped 2\n"),
     );
     assert.match(
       JSON.stringify(await send(agent, "GET /v1/agent/warnings")),
