@@ -124,11 +124,17 @@ export function portFlags(ports: Ports): string[] {
   ];
 }
 
+/** A process has either exited with a code or been killed by a signal. The other field is null. */
+interface ExitStatus {
+  readonly code: number | null;
+  readonly signal: string | null;
+}
+
 export class RunningAgent {
   readonly ports: Ports;
   readonly address: string;
   readonly #child: ChildProcess;
-  readonly #exit: Promise<{ code: number | null; signal: string | null }>;
+  readonly #exit: Promise<ExitStatus>;
   #output = "";
   #watchers: { readonly pattern: RegExp; readonly from: number; readonly resolve: () => void }[] = [];
 
@@ -201,12 +207,12 @@ export class RunningAgent {
     this.#child.kill(signal);
   }
 
-  ended(): Promise<{ code: number | null; signal: string | null }> {
+  ended(): Promise<ExitStatus> {
     return this.#exit;
   }
 
   /** Sends SIGTERM, and resolves with the agent's exit status. Fails if that takes too long. */
-  terminate(): ReturnType<RunningAgent["ended"]> {
+  terminate(): Promise<ExitStatus> {
     this.signal("SIGTERM");
     return withWaitLimit(this.#exit, () => `the agent did not exit after SIGTERM:\n${this.#output}`);
   }

@@ -48,10 +48,7 @@ describe("the compose file", { skip: missingForContainers() }, () => {
     assert.match((await client.request("GET", "/ui/")).body, /<title>Proconsul/);
 
     // Compose stops a service before those that it depends on.
-    for (const container of containers.toReversed()) {
-      container.signal("SIGTERM");
-      await container.ended();
-    }
+    for (const container of containers.toReversed()) await container.terminate();
     const again = (await up()).at(-1) as Container;
     assert.equal((await again.retryConsul(["kv", "get", "motto"])).stdout, "kept\n");
   });

@@ -181,8 +181,7 @@ describe("the container's entry point", { skip: missingForContainers() }, () => 
       () => container.request("GET", "/v1/agent/service/web"),
       ({ status }) => status === 200,
     );
-    container.signal("SIGTERM");
-    assert.equal((await container.ended()).code, 0);
+    assert.equal((await container.terminate()).code, 0);
     assert.match(container.output, /Gracefully shutting down/);
   });
 

@@ -96,7 +96,11 @@ async function readSnapshot(reader: ValueReader): Promise<Value> {
 
     const events = decodeEvents(reply);
     const isClosed = typeof events === "string";
-    return !isClosed && events.index === 0;
+    if (isClosed) return false;
+
+    // Only the last reply of a snapshot has an index.
+    const hasMoreReplies = events.index === 0;
+    return hasMoreReplies;
   });
   return joined.set("Changes", changes);
 }

@@ -91,8 +91,7 @@ const scenarios: Readonly<Record<string, (options: ScenarioOptions) => Stress>> 
     run: async ({ site }, _traffic, servers) => {
       // The leader comes last, so that servers of the new release follow one of the old release.
       for (const [at, server] of [...servers.entries()].reverse()) {
-        server.signal("SIGTERM");
-        await server.ended();
+        await server.terminate();
         const upgraded = await site.run(server.address, program);
         servers[at] = upgraded;
         await waitFor(
